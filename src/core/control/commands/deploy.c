@@ -5,6 +5,7 @@
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/rehearsal_gate.h"
+#include "core/control/commands/release_drift.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/commands/validate_network.h"
@@ -638,6 +639,8 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
     d = ret->request.deployment;
     for (uint32_t k = 0; k < request->specs_n; k++) {
         specs[k] = request->specs[k];
+        if (d && d->base.len)
+            release_drift_undo_protection(&c->catalog, &specs[k], mem);
         if (!has_no_cycle(&p, request, k, visited) ||
             !prepare_service(&p, &specs[k], d ? &d->bundles[k] : NULL))
             return false;

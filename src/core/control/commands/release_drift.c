@@ -56,6 +56,32 @@ const char *release_drift_describe(const struct catalog *c, const struct state *
     return NULL;
 }
 
+void release_drift_undo_protection(const struct catalog *c, struct service_spec *spec,
+                                   struct arena *mem)
+{
+    const struct service *s = catalog_find_current(c, spec->name);
+    const struct release_row *r = release_read_target(c->state, spec->stack.name, mem);
+    const struct release_service *e = release_find_service(r, spec->name);
+
+    if (!s || !e || r->stage != RELEASE_STAGE_LIVE ||
+        !new_version_is_unproven(c->state, r->stack, s, &s->row.spec, mem))
+        return;
+    const struct service_spec *live = version_spec(c->state, &e->id, &e->version, mem),
+                              *failed = version_spec(c->state, &s->id, &s->row.spec, mem);
+
+    if (!live || !failed)
+        return;
+    struct service_spec proven = *live;
+
+    (void)new_version_keep_additions(c, &proven, failed, mem);
+    if (proven.backup && spec->backup && failed->backup &&
+        wire_equal(&backup_spec_struct, spec->backup, failed->backup))
+        spec->backup = proven.backup;
+    if (proven.copies && spec->copies && failed->copies &&
+        wire_equal(&copies_spec_struct, spec->copies, failed->copies))
+        spec->copies = proven.copies;
+}
+
 void release_drift_mark_variables(struct stack_variables stored, const struct state *state,
                                   const struct stack_row *source, struct arena *mem)
 {

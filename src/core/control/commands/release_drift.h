@@ -19,4 +19,9 @@ void release_drift_mark_variables(struct stack_variables stored, const struct st
 const char *release_drift_describe_variables(const struct state *state,
                                              const struct stack_row *source, struct arena *mem);
 
+/* A redeploy carries over a service's current backups and copies. Where those are still from a failed release, whose
+ * retention could delete backups, this gives `spec` the settings of the live one. */
+void release_drift_undo_protection(const struct catalog *c, struct service_spec *spec,
+                                   struct arena *mem);
+
 #endif

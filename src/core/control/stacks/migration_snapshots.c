@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/stacks/serving.h"
 #include "core/control/stacks/start_order.h"
 
 /* The pooled volume of a dependency, or with depends_on_n as the index, of the migration itself. May be NULL. */
@@ -122,7 +123,7 @@ struct awaited_snapshot migration_snapshots_find_awaited(const struct catalog *c
         const struct volume_snapshot *s =
             r->order == migration->row.migrates_for ? find_snapshot(state, v, r, mem) : NULL;
 
-        if (copy_policy_of(c, &group).snapshots && (!s || s->state != SNAPSHOT_STATE_READY))
+        if (serving_takes_snapshots(c, v, &group) && (!s || s->state != SNAPSHOT_STATE_READY))
             return (struct awaited_snapshot){v, s ? s->error : (struct bytes){0}};
     }
     return (struct awaited_snapshot){0};

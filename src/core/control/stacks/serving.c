@@ -442,6 +442,13 @@ uint32_t serving_snapshot_retention(const struct catalog *c, const struct volume
     return keep;
 }
 
+bool serving_takes_snapshots(const struct catalog *c, const struct volume *v,
+                             const struct volume_group *group)
+{
+    return copy_policy_of(c, group).snapshots ||
+           (volume_is_pooled(v) && serving_snapshot_retention(c, group));
+}
+
 struct copies_spec serving_pool_policy(const struct catalog *c, const struct volume_group *group)
 {
     struct copies_spec policy = copy_policy_of(c, group);

@@ -27,6 +27,9 @@ bool serving_is_released(const struct catalog *c, const struct service *s);
  * these keep whatever it or the live release would. The first needs `has_backup`. */
 struct backup_retention serving_backup_retention(const struct catalog *c, const struct service *s);
 uint32_t serving_snapshot_retention(const struct catalog *c, const struct volume_group *group);
+/* Whether updates and migrations are preceded by a snapshot. A release that turns them off still gets its own. */
+bool serving_takes_snapshots(const struct catalog *c, const struct volume *v,
+                             const struct volume_group *group);
 /* Like copy_policy_of(), for the decision to leave the pool. That deletes the snapshots, so it waits too. */
 struct copies_spec serving_pool_policy(const struct catalog *c, const struct volume_group *group);
 

@@ -32,7 +32,7 @@ struct set_ctx {
     struct task *task;
     struct volume_group group; /* empty unless this host is the home */
     /* The number of pre-update snapshots to keep. */
-    uint32_t keep_count;
+    bool takes_snapshots;
 };
 
 static struct task *get_task(struct tasks *tasks, const struct turn *t, const struct ulid *set)
@@ -241,7 +241,7 @@ static void try_admit(struct set_ctx *ctx, const struct service *s)
 
     if (!ulid_is_zero(&source))
         begin_rollback(ctx, s, &source);
-    else if (summary.started || !ctx->keep_count || !is_update(ctx, s))
+    else if (summary.started || !ctx->takes_snapshots || !is_update(ctx, s))
         snapshot_editor_admit(&ctx->editor, &s->id, &s->row.spec);
     else if (summary.pending && !summary.stopping && !snapshot_find_creating(&ctx->editor.row) &&
              !add_service_snapshot(ctx, s, NULL) &&
@@ -284,7 +284,7 @@ static void abandon_snapshot(struct set_ctx *ctx, const struct service *s)
 
     ctx->editor.row.generation = ctx->editor.first_volume->pool.generation;
     ctx->task->state = TASK_NEW; /* the result is ignored, and the next task kills this one */
-    if (ctx->keep_count && is_update(ctx, s)) {
+    if (ctx->takes_snapshots && is_update(ctx, s)) {
         if (!creating || !ulid_equal(&creating->service, &s->id))
             creating = add_service_snapshot(ctx, s, /* source= */ NULL);
         if (creating)
@@ -487,7 +487,7 @@ static void finish_snapshot(struct set_ctx *ctx, struct volume_snapshot *s, cons
 
     if (!rejected && (!why || !is_restore(s)))
         admit_after_snapshot(ctx, s);
-    if (s->reason == SNAPSHOT_REASON_UPDATE && ctx->keep_count && !awaits_any_restore(ctx))
+    if (s->reason == SNAPSHOT_REASON_UPDATE && ctx->takes_snapshots && !awaits_any_restore(ctx))
         prune_snapshots(ctx);
 }
 
@@ -609,7 +609,7 @@ static void plan_changes(struct set_ctx *ctx)
         if (!is_admitted(ctx, ctx->group.services[k]))
             try_admit(ctx, ctx->group.services[k]);
     }
-    if (ctx->keep_count && !snapshot_find_creating(&ctx->editor.row))
+    if (ctx->takes_snapshots && !snapshot_find_creating(&ctx->editor.row))
         add_migration_snapshot(ctx);
 }
 
@@ -661,7 +661,7 @@ static void reconcile_set(struct set_ctx *ctx)
         plan_changes(ctx);
     if (has_lock(ctx) && !is_restore(snapshot_find_creating(&ctx->editor.row)))
         release_lock(ctx);
-    if (!ctx->editor.row.snapshots_n && !ctx->keep_count &&
+    if (!ctx->editor.row.snapshots_n && !ctx->takes_snapshots &&
         (!ctx->editor.first_volume ||
          (!ctx->editor.row_existed && !ctx->editor.row.fetch_error.len)))
         delete_snapshot_row(ctx);
@@ -678,7 +678,8 @@ static void load_and_reconcile_set(struct volume_ctx *w, struct local_instances 
     if (ctx.editor.first_volume) {
         ctx.group =
             volumes_group(&w->context->catalog, ctx.editor.first_volume->name, &ctx.editor.mem);
-        ctx.keep_count = copy_policy_of(&w->context->catalog, &ctx.group).snapshots;
+        ctx.takes_snapshots =
+            serving_takes_snapshots(&w->context->catalog, ctx.editor.first_volume, &ctx.group);
     }
     reconcile_set(&ctx);
     snapshot_editor_deinit(&ctx.editor);

@@ -15,6 +15,7 @@ struct app {
     struct service_spec specs[APP_SERVICES_MAX];
     uint32_t count;
     bool keeps_orphans;
+    struct bytes base; /* of a redeploy */
     const char *error; /* of the last service that could not be read */
 };
 
@@ -53,6 +54,7 @@ static inline const char *app_deploy(struct world *w, const struct app *app)
     struct bundle bundles[APP_SERVICES_MAX] = {0};
     struct deployment deployment = {.stack = bytes_str("app"),
                                     .remove_orphans = !app->keeps_orphans,
+                                    .base = app->base,
                                     .bundles = bundles,
                                     .bundles_n = app->count};
 

@@ -1,5 +1,7 @@
 #include "core/control/stacks/serving.h"
 
+#include "core/control/catalog/snapshot_rows.h"
+#include "core/control/stacks/sources.h"
 #include "core/wire/ingress_names.h"
 
 #include "app_stack.h"
@@ -292,6 +294,27 @@ static void a_rollback_does_not_adopt_the_retention_of_a_failed_release(void **s
     cluster_free(w);
 }
 
+/* The client sends the source of the live release, with the backups that the service has now. */
+static void a_redeploy_does_not_adopt_the_retention_of_a_failed_release(void **state)
+{
+    (void)state;
+    const char *web = SITE AWAITS "count: 1";
+    struct world *w = start(web, ROWS "run: {image: 'db:1'}, backup: {to: /b, keep: 9}");
+
+    deploy(w, 2, web, ROWS V2 "run: {image: 'db:2'}, backup: {to: /b, keep: 1}");
+    app_end_migration(w, 1);
+    struct app app = app_with_migration(w, 1);
+
+    app_add(w, &app, "web", web);
+    app_add(w, &app, "api", ROWS "run: {image: 'db:1'}, backup: {to: /b, keep: 1}");
+    app.base = sources_revision(w->nodes->state, bytes_str("app"), &w->kept);
+    assert_null(app_deploy(w, &app));
+    app_end_migration(w, 0);
+    world_until(w, app_stage(w) == RELEASE_STAGE_LIVE, KITH_MIN);
+    assert_int_equal(kept_backups(w), 9);
+    cluster_free(w);
+}
+
 static const struct stack_service *report_of(struct world *w, const char *name)
 {
     const struct stack_list *all =
@@ -341,6 +364,37 @@ static void snapshots_end_only_with_a_live_release(void **state)
     cluster_free(w);
 }
 
+static void a_release_that_ends_snapshots_takes_one_before_its_migration(void **state)
+{
+    (void)state;
+    static const char *const settings[] = {"data: {snapshots: 3}", "count: 1"};
+    struct world *w = app_cluster_new(3);
+    struct snapshot_row row;
+
+    for (unsigned k = 0; k < 2; k++) {
+        struct app app = {0};
+
+        app_add(
+            w, &app, "migrate",
+            arena_printf(
+                &w->kept,
+                "run: {image: m}, env: {VERSION: '%u'}, on_exit: never, depends_on: {app-api: started}",
+                k));
+        app_add(w, &app, "web", SITE AWAITS "count: 1");
+        app_add(w, &app, "api", arena_printf(&w->kept, ROWS "run: {image: db}, %s", settings[k]));
+        assert_null(app_deploy(w, &app));
+        world_pass(w, APP_SETTLE);
+        app_end_migration(w, (int)k);
+    }
+    const struct volume *v = volumes_find(&catalog_of(w)->volumes, bytes_str("app_rows"));
+
+    assert_true(snapshot_row_of(&row, w->nodes->state, &v->home, &v->pool.set, &w->kept));
+    assert_int_equal(row.snapshots_n, 1);
+    assert_true(ulid_equal(&row.snapshots->next_version,
+                           &release_read_newest(w->nodes->state, bytes_str("app"), &w->kept)->id));
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -356,8 +410,10 @@ int main(void)
         cmocka_unit_test(an_unchanged_job_does_not_wait_for_a_later_migration),
         cmocka_unit_test(retention_changes_only_with_a_live_release),
         cmocka_unit_test(a_rollback_does_not_adopt_the_retention_of_a_failed_release),
+        cmocka_unit_test(a_redeploy_does_not_adopt_the_retention_of_a_failed_release),
         cmocka_unit_test(the_listed_ports_are_those_that_serve),
         cmocka_unit_test(snapshots_end_only_with_a_live_release),
+        cmocka_unit_test(a_release_that_ends_snapshots_takes_one_before_its_migration),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
