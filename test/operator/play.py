@@ -36,7 +36,7 @@ class Player:
     def __init__(self, directory: Path, setup: Setup, sequence: Sequence) -> None:
         start = sequence.start
         project = Project(start["database"] == "postgres", start["notes"], "good-1" * (start["migrate"] == "yes"), start["copies"],
-                          start["pooled"] == "yes")
+                          pooled=start["pooled"] == "yes")
         (directory / "backups").mkdir()
         self.world = World(directory, setup.build, project, Checkout(directory / STACK, STACK, setup.debian_images, directory / "backups"))
         self.setup, self.sequence = setup, sequence
