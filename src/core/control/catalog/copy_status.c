@@ -575,14 +575,13 @@ static bool was_pool_full(const struct turn *t, const struct volume *v, struct a
     return full_ms && full_ms >= t->wall_us / KITH_MS - POOL_FULL_REPORT_MS;
 }
 
-void copy_status_describe(struct volume_info *info, const struct catalog *c, const struct turn *t,
-                          const struct volume *v, uint32_t wanted, struct arena *mem)
+void copy_status_assess(struct volume_info *info, const struct catalog *c, const struct turn *t,
+                        const struct volume *v, uint32_t wanted, struct arena *mem)
 {
     const char *problem = wanted ? "it has no standby copies yet" : NULL;
 
     info->copies_wanted = wanted;
     info->pool_was_full = was_pool_full(t, v, mem);
-    describe_retained(info, c, t, v, mem);
     if (wanted && v->conversion_failed)
         problem = arena_str(mem, v->note);
     if (volume_is_pooled(v))
@@ -609,4 +608,11 @@ void copy_status_describe(struct volume_info *info, const struct catalog *c, con
         problem = problem ? arena_printf(mem, "%s; %s", problem, newer) : newer;
     if (problem)
         info->problem = wire_text_sanitize(mem, bytes_str(problem), VOLUME_INFO_PROBLEM_MAX);
+}
+
+void copy_status_describe(struct volume_info *info, const struct catalog *c, const struct turn *t,
+                          const struct volume *v, uint32_t wanted, struct arena *mem)
+{
+    copy_status_assess(info, c, t, v, wanted, mem);
+    describe_retained(info, c, t, v, mem);
 }

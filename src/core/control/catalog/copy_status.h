@@ -50,5 +50,8 @@ bool copy_status_awaits_first(const struct catalog *c, const struct turn *t, con
  * request. */
 void copy_status_describe(struct volume_info *info, const struct catalog *c, const struct turn *t,
                           const struct volume *v, uint32_t wanted, struct arena *mem);
+/* The same without `retained_on`, which takes a walk over the rows of all volumes. */
+void copy_status_assess(struct volume_info *info, const struct catalog *c, const struct turn *t,
+                        const struct volume *v, uint32_t wanted, struct arena *mem);
 
 #endif

@@ -80,7 +80,7 @@ static struct volume_risk assess_volume(const struct catalog *c, const struct tu
     struct volume_info info = {.host = node_name(c, &v->home)};
     struct ulid best;
 
-    copy_status_describe(&info, c, t, v, use.copies, mem);
+    copy_status_assess(&info, c, t, v, use.copies, mem);
     if (!info.problem.len && !risk.unavailable && info.pool_was_full)
         info.problem =
             bytes_str("its pool ran out of space: `kith logs` shows whether writes have failed");
