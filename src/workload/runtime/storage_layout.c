@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/btrfs.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -100,23 +101,32 @@ static uint64_t headroom_of(uint64_t size)
     return share < HEADROOM_MIN ? HEADROOM_MIN : share > HEADROOM_MAX ? HEADROOM_MAX : share;
 }
 
-/* Reads a counter below /sys/fs/btrfs/FSID/allocation. Returns 0 without sysfs. */
-static uint64_t read_allocation(const struct btrfs_ioctl_fs_info_args *info, const char *name)
+/* Opens /sys/fs/btrfs/FSID/allocation. Returns -1 without sysfs. */
+static int open_counters(const struct btrfs_ioctl_fs_info_args *info)
 {
-    struct buf path = {0}, text = {0};
+    const uint8_t *b = info->fsid;
+    char path[PATH_MAX];
 
-    buf_str(&path, "/sys/fs/btrfs/");
-    for (int i = 0; i < BTRFS_FSID_SIZE; i++)
-        buf_printf(&path, "%s%02x", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "",
-                   info->fsid[i]);
-    buf_printf(&path, "/allocation/%s", name);
-    uint64_t bytes = file_read(&text, buf_cstr(&path), NUMBER_MAX) == 0
-                         ? strtoull(buf_cstr(&text), NULL, 10)
-                         : 0;
+    snprintf(path, sizeof(path),
+             "/sys/fs/btrfs/%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x"
+             "/allocation",
+             b[0], b[1], b[2], b[3], b[4], b[5], b[6], b[7], b[8], b[9], b[10], b[11], b[12], b[13],
+             b[14], b[15]);
+    return open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+}
 
-    buf_deinit(&path);
-    buf_deinit(&text);
-    return bytes;
+/* Returns 0 on errors. sysfs returns a whole attribute in one read. */
+static uint64_t read_counter(int counters, const char *name)
+{
+    char text[NUMBER_MAX] = "";
+    int fd = openat(counters, name, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return 0;
+    ssize_t len = read(fd, text, sizeof(text) - 1);
+
+    close(fd);
+    return len > 0 ? strtoull(text, NULL, 10) : 0;
 }
 
 static uint64_t sub_or_zero(uint64_t a, uint64_t b)
@@ -124,33 +134,26 @@ static uint64_t sub_or_zero(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-bool pool_layout_measure(const char *root, struct pool_space *ret)
+static bool measure_space(int fd, int counters, struct pool_space *ret)
 {
-    struct btrfs_ioctl_fs_info_args info = {0};
     struct statvfs fs;
-    int fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    if (fd < 0)
-        return false;
-    bool ok = ioctl(fd, BTRFS_IOC_FS_INFO, &info) == 0;
     /* The space of a write is in bytes_may_use until writeback, then in bytes_reserved, and in statvfs as late as the
      * next commit. Read in this order, it may count twice but is never missed. */
-    uint64_t uncommitted = read_allocation(&info, "data/bytes_may_use");
+    uint64_t uncommitted = read_counter(counters, "data/bytes_may_use");
 
-    uncommitted += read_allocation(&info, "data/bytes_reserved");
-    ok = ok && fstatvfs(fd, &fs) == 0;
-    close(fd);
-    if (!ok)
+    uncommitted += read_counter(counters, "data/bytes_reserved");
+    if (fstatvfs(fd, &fs) != 0)
         return false;
     ret->size = (uint64_t)fs.f_blocks * fs.f_frsize;
     ret->headroom = headroom_of(ret->size);
-    ret->metadata = read_allocation(&info, "metadata/total_bytes");
+    ret->metadata = read_counter(counters, "metadata/total_bytes");
     ret->unallocated =
-        sub_or_zero(ret->size, ret->metadata + read_allocation(&info, "data/total_bytes") +
-                                   read_allocation(&info, "system/total_bytes"));
+        sub_or_zero(ret->size, ret->metadata + read_counter(counters, "data/total_bytes") +
+                                   read_counter(counters, "system/total_bytes"));
     uint64_t metadata_left = sub_or_zero(ret->metadata + ret->unallocated,
-                                         read_allocation(&info, "metadata/bytes_used") +
-                                             read_allocation(&info, "global_rsv_size"));
+                                         read_counter(counters, "metadata/bytes_used") +
+                                             read_counter(counters, "global_rsv_size"));
 
     /* Every write needs metadata space, which free space in data chunks cannot provide. */
     ret->left = metadata_left < METADATA_LEFT_MIN
@@ -158,6 +161,23 @@ bool pool_layout_measure(const char *root, struct pool_space *ret)
                     : sub_or_zero((uint64_t)fs.f_bavail * fs.f_frsize, uncommitted);
     ret->excess = sub_or_zero(ret->left, 2 * headroom_of(sub_or_zero(ret->size, ret->left)));
     return true;
+}
+
+bool pool_layout_measure(const char *root, struct pool_space *ret)
+{
+    struct btrfs_ioctl_fs_info_args info = {0};
+    int fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0)
+        return false;
+    bool is_btrfs = ioctl(fd, BTRFS_IOC_FS_INFO, &info) == 0;
+    int counters = is_btrfs ? open_counters(&info) : -1;
+    bool ok = is_btrfs && measure_space(fd, counters, ret);
+
+    if (counters >= 0)
+        close(counters);
+    close(fd);
+    return ok;
 }
 
 const char *pool_layout_target(const char *path, struct arena *mem)
