@@ -190,10 +190,12 @@ static bool chain_may_drop(const char *program, const char *chain, struct buf *o
 static void insert_rules(const char *program, size_t count)
 {
     struct buf output = {0};
+    bool may_drop = false;
 
     for (size_t i = 0; i < count; i++) {
-        if (!chain_may_drop(program, accept_rules[i][0], &output) ||
-            run_iptables(program, "-C", accept_rules[i], &output) == 0)
+        if (i == 0 || strcmp(accept_rules[i][0], accept_rules[i - 1][0]) != 0)
+            may_drop = chain_may_drop(program, accept_rules[i][0], &output);
+        if (!may_drop || run_iptables(program, "-C", accept_rules[i], &output) == 0)
             continue;
         if (run_iptables(program, "-I", accept_rules[i], &output) != 0)
             log_line(LOG_WARN_, "cannot allow the private networks in the %s chain %s: " BYTES_FMT,
