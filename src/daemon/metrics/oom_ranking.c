@@ -47,6 +47,7 @@ struct oom_ranking {
     uint32_t instances_n;
     struct usage *usage;
     struct kill_counter own; /* kithd's cgroup, which processes without limits share */
+    struct memory_gauge gauge;
     uint64_t all_kills;
     kith_time routine_us, earliest_us; /* of the next scan */
 };
@@ -66,6 +67,7 @@ struct oom_ranking *oom_ranking_new(void)
     r->usage = usage_new();
     r->own.group = memory_group_find("", getpid());
     r->own.kills = memory_group_count_kills(&r->own.group);
+    r->gauge = memory_gauge_open("", &r->own.group);
     return r;
 }
 
@@ -79,6 +81,7 @@ static void free_instances(struct oom_ranking *r)
 void oom_ranking_free(struct oom_ranking *r)
 {
     free_instances(r);
+    memory_gauge_close(&r->gauge);
     memory_group_deinit(&r->own.group);
     usage_free(r->usage);
     mem_free(r);
@@ -236,7 +239,7 @@ static void find_victims(struct oom_ranking *r, struct event_pressure *ret, stru
 {
     uint64_t before = r->all_kills;
 
-    r->all_kills = memory_group_count_all_kills("");
+    r->all_kills = memory_gauge_count_kills(&r->gauge);
     if (r->all_kills == before)
         return;
     struct ulid *victims = arena_array(mem, r->instances_n, sizeof(*victims));
@@ -260,7 +263,7 @@ static kith_time read_cpu_time(void)
 bool oom_ranking_poll(struct oom_ranking *r, kith_time now_us, struct event_pressure *ret,
                       struct arena *mem)
 {
-    struct memory_level level = memory_group_measure("", &r->own.group);
+    struct memory_level level = memory_gauge_measure(&r->gauge, now_us);
     bool is_low = level.available_bytes < level.total_bytes / LOW_DIVISOR;
 
     ret->memory_short = level.available_bytes < level.total_bytes / SHORT_DIVISOR;

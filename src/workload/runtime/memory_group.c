@@ -4,9 +4,14 @@
 #include "lib/base/mem.h"
 #include "workload/runtime/cgroup.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#define MEMINFO_MAX 512 /* for its first three lines */
+#define VMSTAT_MAX  (16 << 10)
 
 struct memory_group memory_group_find(const char *root, pid_t pid)
 {
@@ -64,11 +69,6 @@ uint64_t memory_group_count_kills(const struct memory_group *g)
     return read_number(g->dir, g->v2 ? "memory.events.local" : "memory.oom_control", "oom_kill ");
 }
 
-uint64_t memory_group_count_all_kills(const char *root)
-{
-    return read_number(root, "proc/vmstat", "oom_kill ");
-}
-
 uint64_t memory_group_count_ooms(const struct memory_group *g)
 {
     return read_number(g->dir, "memory.events", "oom ");
@@ -88,12 +88,69 @@ void memory_group_set_kill_all(const struct memory_group *g, bool enabled)
     fclose(file);
 }
 
-static void apply_limit(struct memory_level *level, const char *dir, bool v2, uint64_t host_bytes)
+/* ---- the host ---- */
+
+static int open_below(const char *root, const char *name)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof(path), "%s/%s", root, name);
+    return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+struct memory_gauge memory_gauge_open(const char *root, const struct memory_group *g)
+{
+    return (struct memory_gauge){.group = g,
+                                 .meminfo_fd = open_below(root, "proc/meminfo"),
+                                 .vmstat_fd = open_below(root, "proc/vmstat")};
+}
+
+void memory_gauge_close(struct memory_gauge *m)
+{
+    if (m->meminfo_fd >= 0)
+        close(m->meminfo_fd);
+    if (m->vmstat_fd >= 0)
+        close(m->vmstat_fd);
+}
+
+/* Reads from the start until a whole line begins with `key`, or `text` is full. The kernel returns a page at a time. */
+static void read_until(int fd, char *text, size_t size, const char *key)
+{
+    const char *found = NULL;
+
+    text[0] = '\0';
+    for (size_t len = 0; !found || !strchr(found + 1, '\n'); found = strstr(text, key)) {
+        ssize_t n = pread(fd, text + len, size - 1 - len, (off_t)len);
+
+        if (n <= 0)
+            return;
+        len += (size_t)n;
+        text[len] = '\0';
+    }
+}
+
+static uint64_t number_after(const char *text, const char *key)
+{
+    const char *found = strstr(text, key);
+
+    return found ? strtoull(found + strlen(key), /* end= */ NULL, 10) : 0;
+}
+
+uint64_t memory_gauge_count_kills(const struct memory_gauge *m)
+{
+    char text[VMSTAT_MAX];
+
+    read_until(m->vmstat_fd, text, sizeof(text), "\noom_kill ");
+    return number_after(text, "\noom_kill ");
+}
+
+/* Returns whether the group has a limit. */
+static bool apply_limit(struct memory_level *level, const char *dir, bool v2, uint64_t host_bytes)
 {
     uint64_t limit = read_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", "");
 
     if (!limit || limit >= host_bytes)
-        return;
+        return false;
     uint64_t used = read_number(dir, v2 ? "memory.current" : "memory.usage_in_bytes", "");
     uint64_t cache =
         read_number(dir, "memory.stat", v2 ? "active_file " : "total_active_file ") +
@@ -104,22 +161,28 @@ static void apply_limit(struct memory_level *level, const char *dir, bool v2, ui
 
     if (available < level->available_bytes)
         *level = (struct memory_level){limit, available};
+    return true;
 }
 
-struct memory_level memory_group_measure(const char *root, const struct memory_group *g)
+struct memory_level memory_gauge_measure(struct memory_gauge *m, kith_time now_us)
 {
-    uint64_t host_bytes = read_number(root, "proc/meminfo", "MemTotal:") << 10;
-    struct memory_level level = {host_bytes, read_number(root, "proc/meminfo", "MemAvailable:")
-                                                 << 10};
+    char text[MEMINFO_MAX];
 
-    if (!g->dir)
+    read_until(m->meminfo_fd, text, sizeof(text), "MemAvailable:");
+    uint64_t host_bytes = number_after(text, "MemTotal:") << 10;
+    struct memory_level level = {host_bytes, number_after(text, "MemAvailable:") << 10};
+    const struct memory_group *g = m->group;
+
+    if (!g->dir || now_us < m->unlimited_until_us)
         return level;
     char *dir = mem_str(g->dir);
+    bool is_limited = false;
 
     for (char *end = dir + strlen(dir); end; end = strrchr(dir + g->mount_len, '/')) {
         *end = '\0';
-        apply_limit(&level, dir, g->v2, host_bytes);
+        is_limited |= apply_limit(&level, dir, g->v2, host_bytes);
     }
     mem_free(dir);
+    m->unlimited_until_us = is_limited ? 0 : now_us + MEMORY_GAUGE_LIMIT_INTERVAL;
     return level;
 }

@@ -4,6 +4,8 @@
  * The memory cgroup of a process, in either cgroup version, and the memory of the host. `root` is a prefix for
  * all paths; "" for the real host. Formats: cgroup-v1/memory.rst and cgroup-v2.rst of the kernel's documentation.
  */
+#include "lib/base/time.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -23,15 +25,27 @@ void memory_group_deinit(struct memory_group *g);
 
 /* How many of its own processes the OOM killer has killed, whichever limit was reached. */
 uint64_t memory_group_count_kills(const struct memory_group *g);
-/* The same for all groups together. */
-uint64_t memory_group_count_all_kills(const char *root);
 /* How often the group has run out of memory at its own limit. Only v2 counts that. */
 uint64_t memory_group_count_ooms(const struct memory_group *g);
 
 /* Whether the OOM killer ends all its processes once it has chosen one of them. Only v2 can do that. */
 void memory_group_set_kill_all(const struct memory_group *g, bool enabled);
 
+/* How soon a gauge notices the first limit of a group that had none. */
+#define MEMORY_GAUGE_LIMIT_INTERVAL (10 * KITH_SEC)
+
+/* Is read once a second on an idle host, so it keeps its files open. */
+struct memory_gauge {
+    const struct memory_group *group; /* borrowed */
+    int meminfo_fd, vmstat_fd;
+    kith_time unlimited_until_us;
+};
+
+struct memory_gauge memory_gauge_open(const char *root, const struct memory_group *g);
+void memory_gauge_close(struct memory_gauge *m);
 /* The level of whichever has the least available: the host, the group or an ancestor. Page cache is available. */
-struct memory_level memory_group_measure(const char *root, const struct memory_group *g);
+struct memory_level memory_gauge_measure(struct memory_gauge *m, kith_time now_us);
+/* How many processes the OOM killer has killed on the whole host. */
+uint64_t memory_gauge_count_kills(const struct memory_gauge *m);
 
 #endif

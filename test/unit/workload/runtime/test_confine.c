@@ -339,13 +339,35 @@ static void v2_memory_is_read_from_the_tightest_ancestor(void **state)
     struct memory_group g = memory_group_find(root, 7);
     assert_int_equal(memory_group_count_kills(&g), 3);
     assert_int_equal(memory_group_count_ooms(&g), 2);
-    assert_int_equal(memory_group_measure(root, &g).available_bytes, 50 << 10);
+    struct memory_gauge gauge = memory_gauge_open(root, &g);
+    assert_int_equal(memory_gauge_measure(&gauge, 0).available_bytes, 50 << 10);
     put(root, "/sys/fs/cgroup/box/memory.max", "9000\n");
     put(root, "/sys/fs/cgroup/box/memory.current", "8000\n");
     put(root, "/sys/fs/cgroup/box/memory.stat", "file 700\ninactive_file 200\nactive_file 30\n");
-    assert_int_equal(memory_group_measure(root, &g).total_bytes, 9000);
-    assert_int_equal(memory_group_measure(root, &g).available_bytes, 1230);
+    assert_int_equal(memory_gauge_measure(&gauge, MEMORY_GAUGE_LIMIT_INTERVAL).total_bytes, 9000);
+    put(root, "/sys/fs/cgroup/box/memory.current", "8100\n");
+    assert_int_equal(memory_gauge_measure(&gauge, MEMORY_GAUGE_LIMIT_INTERVAL).available_bytes,
+                     1130);
+    memory_gauge_close(&gauge);
     memory_group_deinit(&g);
+    rig_remove(root);
+    free(root);
+}
+
+static void kills_of_the_host_are_found_beyond_the_first_page(void **state)
+{
+    (void)state;
+    char *root = rig_temp_dir();
+    struct buf text = {0};
+    for (int i = 0; i < 400; i++)
+        buf_printf(&text, "not_oom_kill %d\n", i);
+    buf_str(&text, "oom_kill 42\npgrotated 1\n");
+    put(root, "/proc/vmstat", buf_cstr(&text));
+    struct memory_gauge gauge = memory_gauge_open(root, &(struct memory_group){0});
+    assert_int_equal(memory_gauge_count_kills(&gauge), 42);
+    assert_int_equal(memory_gauge_measure(&gauge, 0).total_bytes, 0);
+    memory_gauge_close(&gauge);
+    buf_deinit(&text);
     rig_remove(root);
     free(root);
 }
@@ -355,6 +377,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(v1_has_a_group_for_each_limit_below_the_daemons),
         cmocka_unit_test(v2_memory_is_read_from_the_tightest_ancestor),
+        cmocka_unit_test(kills_of_the_host_are_found_beyond_the_first_page),
         cmocka_unit_test(v2_has_one_group_for_all),
         cmocka_unit_test(a_runner_that_is_still_in_the_scopes_top_group_is_waited_for),
         cmocka_unit_test(the_leaf_is_entered_after_systemd_has_moved_the_runner),
