@@ -26,6 +26,7 @@ struct wait_state {
     struct service_progress *watched; /* one for each service */
     struct deploy_progress *progress;
     const struct release_info *release; /* of the last poll; NULL if the deploy has none */
+    struct ulid successor; /* the later release that has taken over; zero if there is none */
     const struct stack_info *settled;
     kith_time routes_deadline_us; /* 0 until the services have settled */
 };
@@ -148,10 +149,9 @@ static int check_release(const struct wait_state *w)
     const struct release_info *r = w->release;
 
     if (r->stage == RELEASE_STAGE_ROLLING && r->superseded_by.len)
-        return kith_failed(
-            "release " BYTES_FMT " was superseded by release " BYTES_FMT
-            ", which takes over the updates that it does not replace: see `kith releases`",
-            BYTES_ARG(r->name), BYTES_ARG(r->superseded_by));
+        return kith_failed("release " BYTES_FMT " was superseded by release " BYTES_FMT
+                           ", which takes over no update of this deploy: see `kith releases`",
+                           BYTES_ARG(r->name), BYTES_ARG(r->superseded_by));
     if (r->stage < RELEASE_STAGE_FAILING)
         return KITH_DONE;
     for (uint32_t i = 0; i < r->services_n; i++) {
@@ -211,7 +211,7 @@ static int check_services(struct wait_state *w, const struct stack_info *stack,
         const struct awaited_service *awaited = &w->watch->services[i];
         const struct stack_service *s = find_service(stack, awaited->name);
 
-        if (!s && !is_rolling(w->release) && !is_update(w->release))
+        if (!s && !is_rolling(w->release) && !is_update(w->release) && ulid_is_zero(&w->successor))
             return kith_failed(BYTES_FMT " was removed during the deploy",
                                BYTES_ARG(awaited->name));
         struct stack_service report =
@@ -241,33 +241,49 @@ static const struct release_info *get_release(struct conn_result res)
     return found && found->releases_n ? found->releases : NULL;
 }
 
+/* The list of changes also has the services that only get another count, or are started. */
+static bool is_changed_by(const struct release_info *r, const struct release_service_info *e)
+{
+    for (uint32_t i = 0; i < r->changes_n; i++) {
+        if (bytes_equal(r->changes[i].service, e->name))
+            return true;
+    }
+    return e->changed || e->role == RELEASE_ROLE_REMOVED;
+}
+
 static bool has_update(const struct release_info *r, const struct release_service_info *update)
 {
     for (const struct release_service_info *e = r->services; e < r->services + r->services_n; e++) {
         if (bytes_equal(e->service, update->service))
             return ulid_equal(&e->version, &update->version) && e->role == update->role &&
-                   e->count == update->count;
+                   (update->changed || e->count == update->count);
     }
     return false;
 }
 
-static bool has_all_updates(const struct release_info *later, const struct release_info *own)
+static bool has_any_update(const struct release_info *later, const struct release_info *own)
 {
-    uint32_t count = 0;
-
-    for (const struct release_service_info *e = own->services; e < own->services + own->services_n;
-         e++) {
-        if (!e->changed && e->role != RELEASE_ROLE_REMOVED)
-            continue;
-        if (!has_update(later, e))
-            return false;
-        count++;
+    for (uint32_t i = 0; i < own->services_n; i++) {
+        if (is_changed_by(own, &own->services[i]) && has_update(later, &own->services[i]))
+            return true;
     }
-    return count > 0;
+    return false;
 }
 
-/* A later release that takes over all updates of this one makes them live or reverts them, so its verdict counts. */
-static struct conn_result query_release(const struct wait_state *w)
+static void print_takeover(const struct release_info *later, const struct release_info *own)
+{
+    kith_progress("release " BYTES_FMT " has taken over from release " BYTES_FMT
+                  ", and decides the outcome",
+                  BYTES_ARG(later->name), BYTES_ARG(own->name));
+    for (uint32_t i = 0; i < own->services_n; i++) {
+        if (is_changed_by(own, &own->services[i]) && !has_update(later, &own->services[i]))
+            kith_progress("warning: release " BYTES_FMT " has replaced the update of " BYTES_FMT,
+                          BYTES_ARG(later->name), BYTES_ARG(own->services[i].name));
+    }
+}
+
+/* A later release makes the updates that it takes over live or reverts them, so its verdict counts. */
+static struct conn_result query_release(struct wait_state *w)
 {
     struct ulid_text id = ulid_text(&w->watch->command);
     struct get_releases request = {w->watch->stack, bytes_str(id.s)};
@@ -280,9 +296,13 @@ static struct conn_result query_release(const struct wait_state *w)
                            &(struct get_releases){w->watch->stack, r->superseded_by}, REQUEST_MS);
 
         r = get_release(later);
-        if (later.result == KITH_CLIENT_OK && !(r && has_all_updates(r, own)))
-            break;
+        if (later.result == KITH_CLIENT_OK && !(r && has_any_update(r, own)))
+            return res;
         res = later;
+    }
+    if (r && r != own && !ulid_equal(&r->id, &w->successor)) {
+        w->successor = r->id;
+        print_takeover(r, own);
     }
     return res;
 }

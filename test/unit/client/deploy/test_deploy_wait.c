@@ -1,5 +1,6 @@
 #include "../connection/staged.h"
 #include "client/deploy/deploy_wait.h"
+#include "core/wire/gen/release.h"
 #include "test.h"
 
 static void respond(struct staged *s, struct stack_service service)
@@ -62,12 +63,112 @@ static void the_failure_of_an_older_host_counts(void **state)
     assert_int_equal(shown, 1);
 }
 
+/* ---- releases ---- */
+
+static void say_settled(struct stage *stage)
+{
+    struct stack_service web = {
+        .service = bytes_str("shop-web"), .settled = true, .phase = PROGRESS_PHASE_COMPLETE};
+    struct stack_info stack = {
+        .name = bytes_str("shop"), .services = &web, .services_n = 1, .release = 1};
+
+    stage_say(stage, WIRE_GET_STACKS, WIRE_STACK_LIST, &(struct stack_list){&stack, 1});
+    stage_say(stage, WIRE_GET_COMMANDS, WIRE_FAILED,
+              &(struct failed){.code = FAIL_CODE_NOT_ALLOWED});
+}
+
+struct release {
+    enum release_stage stage;
+    uint8_t web, worker; /* versions; the live release has 1 */
+    uint32_t count;      /* of the worker, if the release changes it */
+    bool is_later, is_superseded;
+};
+
+static void say_release(struct stage *stage, struct release r)
+{
+    struct release_service_info services[] = {{.service = bytes_str("shop-web"),
+                                               .name = bytes_str("web"),
+                                               .version = {{r.web}},
+                                               .changed = r.web > 1},
+                                              {.service = bytes_str("shop-worker"),
+                                               .name = bytes_str("worker"),
+                                               .version = {{r.worker}},
+                                               .changed = r.worker > 1,
+                                               .count = r.count}};
+    struct release_info info = {.name = bytes_str(r.is_later ? "3" : "2"),
+                                .id = {{r.is_later}},
+                                .stage = r.stage,
+                                .superseded_by = bytes_str(r.is_superseded ? "3" : ""),
+                                .fallback = 1,
+                                .services = services,
+                                .services_n = 2,
+                                .changes = &(struct release_change){.service = bytes_str("worker")},
+                                .changes_n = r.count != 0};
+
+    stage_say(stage, WIRE_GET_RELEASES, WIRE_RELEASE_LIST, &(struct release_list){&info, 1});
+}
+
+/* The later release is in progress at first. Returns whether the deploy has succeeded. */
+static bool follow_takeover(struct staged *s, struct release own, struct release later)
+{
+    struct release rolling = later;
+    int shown = 0;
+
+    own.is_superseded = later.is_later = rolling.is_later = true;
+    rolling.stage = RELEASE_STAGE_ROLLING;
+    say_settled(&s->stage);
+    say_release(&s->stage, own);
+    say_release(&s->stage, rolling);
+    say_release(&s->stage, own);
+    say_release(&s->stage, later);
+    return follow(s, &shown) != NULL;
+}
+
+static void a_deploy_succeeds_if_some_of_its_updates_go_live(void **state)
+{
+    assert_true(follow_takeover(*state, (struct release){.web = 2, .worker = 2},
+                                (struct release){RELEASE_STAGE_LIVE, .web = 2, .worker = 3}));
+}
+
+static void a_deploy_fails_with_the_release_that_has_some_of_its_updates(void **state)
+{
+    assert_false(follow_takeover(*state, (struct release){.web = 2, .worker = 2},
+                                 (struct release){RELEASE_STAGE_FAILED, .web = 2, .worker = 3}));
+    assert_int_equal(staged_count(*state, WIRE_GET_RELEASES), 4);
+}
+
+static void a_version_is_taken_over_with_any_count(void **state)
+{
+    assert_true(
+        follow_takeover(*state, (struct release){.web = 1, .worker = 2},
+                        (struct release){RELEASE_STAGE_LIVE, .web = 1, .worker = 2, .count = 5}));
+}
+
+static void a_count_is_an_update_too(void **state)
+{
+    assert_true(
+        follow_takeover(*state, (struct release){.web = 2, .worker = 1, .count = 5},
+                        (struct release){RELEASE_STAGE_LIVE, .web = 3, .worker = 1, .count = 5}));
+}
+
+static void a_deploy_fails_at_once_if_all_its_updates_are_replaced(void **state)
+{
+    assert_false(follow_takeover(*state, (struct release){.web = 2, .worker = 1},
+                                 (struct release){RELEASE_STAGE_LIVE, .web = 3, .worker = 1}));
+    assert_int_equal(staged_count(*state, WIRE_GET_RELEASES), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STAGED_TEST(the_client_does_not_judge_exits),
         STAGED_TEST(the_failure_of_an_older_host_counts),
         STAGED_TEST(a_crash_loop_fails_and_shows_the_output),
+        STAGED_TEST(a_deploy_succeeds_if_some_of_its_updates_go_live),
+        STAGED_TEST(a_deploy_fails_with_the_release_that_has_some_of_its_updates),
+        STAGED_TEST(a_version_is_taken_over_with_any_count),
+        STAGED_TEST(a_count_is_an_update_too),
+        STAGED_TEST(a_deploy_fails_at_once_if_all_its_updates_are_replaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
