@@ -27,6 +27,7 @@ struct wait_state {
     struct deploy_progress *progress;
     const struct release_info *release; /* of the last poll; NULL if the deploy has none */
     struct ulid successor; /* the later release that has taken over; zero if there is none */
+    bool has_reported_failing;
     const struct stack_info *settled;
     kith_time routes_deadline_us; /* 0 until the services have settled */
 };
@@ -61,9 +62,11 @@ static bool is_blocked_too_long(struct service_progress *w, const struct stack_s
     return is_blocked && w->blocked_us >= BLOCKED_US;
 }
 
-static bool is_rolling(const struct release_info *r)
+/* A failing release is reverted once no migration runs. Until then, a later one can take over its updates. */
+static bool is_open(const struct release_info *r)
 {
-    return r && r->stage == RELEASE_STAGE_ROLLING;
+    return r && (r->stage == RELEASE_STAGE_ROLLING ||
+                 (r->stage == RELEASE_STAGE_FAILING && r->fallback));
 }
 
 /* Whether the release replaces something that has run before. */
@@ -144,7 +147,7 @@ static int fail_with_output(const struct wait_state *w, const char *code,
                             BYTES_ARG(s->name), what, BYTES_ARG(why), BYTES_ARG(s->service));
 }
 
-static int check_release(const struct wait_state *w)
+static int check_release(struct wait_state *w)
 {
     const struct release_info *r = w->release;
 
@@ -154,6 +157,12 @@ static int check_release(const struct wait_state *w)
                            BYTES_ARG(r->name), BYTES_ARG(r->superseded_by));
     if (r->stage < RELEASE_STAGE_FAILING)
         return KITH_DONE;
+    if (is_open(r) && !r->superseded_by.len) {
+        if (!w->has_reported_failing)
+            print_release_state(r);
+        w->has_reported_failing = true;
+        return KITH_DONE;
+    }
     for (uint32_t i = 0; i < r->services_n; i++) {
         struct stack_service s = {.service = r->services[i].service,
                                   .name = r->services[i].name,
@@ -175,7 +184,7 @@ static const struct stack_service *find_service(const struct stack_info *stack, 
     return NULL;
 }
 
-/* For a service that no rolling release covers. An update that is live must not be reported as a failure. */
+/* For a service that no open release covers. An update that is live must not be reported as a failure. */
 static int check_uncovered_service(const struct wait_state *w, struct service_progress *watched,
                                    const struct stack_service *s)
 {
@@ -211,7 +220,7 @@ static int check_services(struct wait_state *w, const struct stack_info *stack,
         const struct awaited_service *awaited = &w->watch->services[i];
         const struct stack_service *s = find_service(stack, awaited->name);
 
-        if (!s && !is_rolling(w->release) && !is_update(w->release) && ulid_is_zero(&w->successor))
+        if (!s && !is_open(w->release) && !is_update(w->release) && ulid_is_zero(&w->successor))
             return kith_failed(BYTES_FMT " was removed during the deploy",
                                BYTES_ARG(awaited->name));
         struct stack_service report =
@@ -221,7 +230,7 @@ static int check_services(struct wait_state *w, const struct stack_info *stack,
                                                        .settled = true},
                             w->conn->mem);
 
-        if (!is_rolling(w->release) && check_uncovered_service(w, &w->watched[i], &report))
+        if (!is_open(w->release) && check_uncovered_service(w, &w->watched[i], &report))
             return KITH_FAILED;
         deploy_progress_update(w->progress, i, &report, clock_now_us());
         /* Prefer a service without dependencies, which is more likely the cause. */
@@ -290,7 +299,7 @@ static struct conn_result query_release(struct wait_state *w)
     struct conn_result res = connection_try(w->conn, WIRE_GET_RELEASES, &request, REQUEST_MS);
     const struct release_info *own = get_release(res), *r = own;
 
-    while (is_rolling(r) && r->superseded_by.len) {
+    while (is_open(r) && r->superseded_by.len) {
         struct conn_result later =
             connection_try(w->conn, WIRE_GET_RELEASES,
                            &(struct get_releases){w->watch->stack, r->superseded_by}, REQUEST_MS);
@@ -381,7 +390,7 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
         }
         if (!all->stacks_n)
             return kith_failed("the stack was removed during the deploy, or you may not see it");
-        if (is_rolling(w->release) && !conn->options.has_timeout)
+        if (is_open(w->release) && !conn->options.has_timeout)
             deadline_us = clock_now_us() + TIMEOUT_MS * KITH_MS;
         if ((w->release && check_release(w)) || check_services(w, all->stacks, &pending))
             return KITH_FAILED;

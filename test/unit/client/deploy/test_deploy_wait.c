@@ -158,6 +158,16 @@ static void a_deploy_fails_at_once_if_all_its_updates_are_replaced(void **state)
     assert_int_equal(staged_count(*state, WIRE_GET_RELEASES), 2);
 }
 
+static void a_failing_release_can_still_be_taken_over(void **state)
+{
+    struct staged *s = *state;
+    struct release own = {RELEASE_STAGE_FAILING, .web = 2, .worker = 2};
+
+    say_release(&s->stage, own);
+    assert_true(
+        follow_takeover(s, own, (struct release){RELEASE_STAGE_LIVE, .web = 2, .worker = 3}));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +179,7 @@ int main(void)
         STAGED_TEST(a_version_is_taken_over_with_any_count),
         STAGED_TEST(a_count_is_an_update_too),
         STAGED_TEST(a_deploy_fails_at_once_if_all_its_updates_are_replaced),
+        STAGED_TEST(a_failing_release_can_still_be_taken_over),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
