@@ -92,7 +92,10 @@ static void print_release_state(const struct release_info *r)
                       BYTES_ARG(r->name), r->fallback,
                       r->stage == RELEASE_STAGE_FAILING ? " once no migration runs" : "");
     else
-        kith_progress("release " BYTES_FMT " failed, and nothing is reverted", BYTES_ARG(r->name));
+        kith_progress(
+            "release " BYTES_FMT
+            " failed, and nothing is reverted: its services are not stopped, and may still come up",
+            BYTES_ARG(r->name));
     for (uint32_t i = 0; i < r->kept_n; i++)
         kith_progress("note: " BYTES_FMT " stays on its new version", BYTES_ARG(r->kept[i]));
 }

@@ -2,7 +2,8 @@
 #define KITH_DEPLOY_DEPLOY_WAIT_H
 /*
  * Follows the deploy of a stack, and prints its progress on stderr. The cluster decides the outcome of its release,
- * so an update that is reported as failed does not go live, unless the wait has timed out.
+ * so an update that is reported as failed does not go live, unless the wait has timed out. The exception is a release
+ * that reverts nothing, such as a stack's first one. The output then says that its services may still come up.
  *
  * A release covers only the services that it changes. If another one has failed or stays blocked, a deploy that has
  * updated nothing fails, and one that has gets a warning.

@@ -60,7 +60,7 @@ def a_site_on_loopback_fails_its_first_deploy(cluster):
     """Its health check passes, but no visitor could reach it."""
     project = Project(cluster, "local", APP % "healthcheck: {test: 'true', interval: 1s}, x-kith: {ingress: local.example}",
                       COMMAND=SERVE + " -p 127.0.0.1:80")
-    has(project.kith("deploy", status=1), "make it listen on 0.0.0.0")
+    has(project.kith("deploy", status=1), "make it listen on 0.0.0.0", "may still come up")
     expect("the blocker", newest(project)["blocker"], "loopback_only")
     project.set(COMMAND=SERVE)
     project.kith("deploy")
