@@ -8,7 +8,7 @@
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/control_internal.h"
-#include "core/control/services/progress.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/stacks/release_changes.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/wire/text.h"
@@ -112,14 +112,16 @@ static void add_existing_service(struct release_draft *d, const struct service *
         e->previous_version = (struct ulid){0};
 }
 
-static bool have_all_converged(const struct release_draft *d)
+/* The counts alone do not tell, because a service in a crash loop has its instances between two crashes. */
+static bool are_all_working(const struct release_draft *d)
 {
+    struct ranking ranking = {.mem = &d->cmd->mem};
+
     for (uint32_t k = 0; k < d->row.services_n; k++) {
         const struct service *s = catalog_get(catalog_of(d), &d->services[k].id);
-        struct progress p;
+        struct assessment a = assessment_of_target(catalog_of(d), d->cmd->turn, s, &ranking);
 
-        progress_compute(catalog_of(d), s, &p);
-        if (!progress_has_converged(catalog_of(d), s, &p))
+        if (!assessment_is_rolled_out(&a))
             return false;
     }
     return true;
@@ -265,7 +267,7 @@ struct release_draft release_draft_begin(struct cmd_txn *cmd, struct bytes stack
     bool was_left_failed = last && last->stage >= RELEASE_STAGE_FAILING && !last->fallback;
 
     if (d.row.services_n && d.row.services_n <= RELEASE_ROW_SERVICES_MAX_ITEMS &&
-        (!last || (was_left_failed && have_all_converged(&d))))
+        (!last || (was_left_failed && are_all_working(&d))))
         adopt_running_stack(&d);
     else if (last && (was_left_failed || release_is_open(last)))
         take_over_unfinished(&d);

@@ -126,6 +126,25 @@ static void later_crashes_alert_until_a_process_stays_up(void **state)
     world_free(w);
 }
 
+static void a_stack_that_keeps_crashing_is_no_release_to_return_to(void **state)
+{
+    (void)state;
+    for (int recovers = 0; recovers <= 1; recovers++) {
+        struct world *w = world_new(1);
+
+        deploy_for(w, app(w, 1, "good", false), 0);
+        exit_repeatedly(w, 9, 1);
+        expect_release(w, RELEASE_STAGE_FAILED, BLOCKER_CRASH_LOOP);
+        world_until(w, first_service(w)->ready == 1, SOON);
+        world_pass(w, recovers ? SOON : 2 * KITH_SEC);
+        deploy_for(w, app(w, 2, "good", false), 0);
+        assert_int_equal(newest(w)->fallback, recovers ? 2 : 0);
+        world_pass(w, SOON);
+        expect_release(w, RELEASE_STAGE_LIVE, BLOCKER_NONE);
+        world_free(w);
+    }
+}
+
 static void status_0_is_no_crash(void **state)
 {
     (void)state;
@@ -337,6 +356,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(crashes_fail_a_live_release_with_or_without_a_check),
         cmocka_unit_test(later_crashes_alert_until_a_process_stays_up),
+        cmocka_unit_test(a_stack_that_keeps_crashing_is_no_release_to_return_to),
         cmocka_unit_test(status_0_is_no_crash),
         cmocka_unit_test(crashes_before_a_deploy_do_not_count),
         cmocka_unit_test(a_database_that_never_listens_is_never_live),
