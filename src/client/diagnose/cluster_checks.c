@@ -126,6 +126,11 @@ static void check_service(struct findings *f, const struct service_info *s)
                      FINDINGS_ADVICE(f, "See `kith jobs %s`.", name), "%s: its last run failed",
                      name);
         rule = "job-failed";
+    } else if (s->condition == SERVICE_CONDITION_DEGRADED && s->healthy >= s->count) {
+        findings_add(f, FINDING_FAILED, "services",
+                     FINDINGS_ADVICE(f, "See `kith why %s` and `kith logs %s`.", name, name),
+                     "%s: " BYTES_FMT, name, BYTES_ARG(s->problem));
+        rule = "crash-loop";
     } else if (is_failing(s)) {
         findings_add(f, FINDING_FAILED, "services",
                      FINDINGS_ADVICE(f, "See `kith why %s` and `kith logs %s`.", name, name),

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/placement/job_runs.h"
 
 uint32_t service_count_missing(const struct catalog *c, const struct service *s)
@@ -10,6 +11,16 @@ uint32_t service_count_missing(const struct catalog *c, const struct service *s)
     uint32_t filled = service_count_serving(c, s) + service_count_done(s, /* succeeded= */ true);
 
     return filled < wanted ? wanted - filled : 0;
+}
+
+const struct instance *service_health_find_crashing(const struct catalog *c,
+                                                    const struct service *s)
+{
+    if (s->is_job || !service_is_active(c, s))
+        return NULL;
+    const struct instance *i = assessment_find_crashing(c, s, BLOCKER_CRASH_LOOP);
+
+    return i ? i : assessment_find_crashing(c, s, BLOCKER_RESTARTING);
 }
 
 /* A run that was lost with its host counts as failed. */
@@ -61,6 +72,8 @@ enum service_condition service_health_condition(const struct catalog *c, const s
 
     if (missing)
         return missing < wanted ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;
+    if (service_health_find_crashing(c, s))
+        return SERVICE_CONDITION_DEGRADED;
     if (wanted && service_count_done(s, /* succeeded= */ true) >= wanted)
         return SERVICE_CONDITION_COMPLETED;
     if (!wanted && !s->autoscaled && !service_is_per_host(s) && has_active_dependent(c, s))

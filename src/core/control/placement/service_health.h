@@ -11,6 +11,9 @@
 
 /* The number of desired slots whose instance neither serves nor has completed. */
 uint32_t service_count_missing(const struct catalog *c, const struct service *s);
+/* An instance that has crashed repeatedly, or NULL. It makes the service degraded even while it runs. */
+const struct instance *service_health_find_crashing(const struct catalog *c,
+                                                    const struct service *s);
 
 enum service_condition service_health_condition(const struct catalog *c, const struct service *s);
 

@@ -10,6 +10,7 @@
 #include "core/control/endpoints/maintenance.h"
 #include "core/control/endpoints/registration.h"
 #include "core/control/endpoints/remote_lookup.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/placement/service_health.h"
 #include "core/control/requests/explain.h"
@@ -19,6 +20,7 @@
 #include "core/state/journal.h"
 #include "core/state/loads.h"
 #include "core/wire/frame.h"
+#include "core/wire/text.h"
 
 #include <string.h>
 
@@ -130,6 +132,19 @@ static struct bytes find_primary_cluster(const struct turn *t, const struct serv
     return realm.row.bridge;
 }
 
+static struct bytes describe_crashes(const struct catalog *c, const struct service *s,
+                                     struct arena *mem)
+{
+    const struct instance *i = service_health_find_crashing(c, s);
+
+    if (!i)
+        return (struct bytes){0};
+    const char *text =
+        arena_printf(mem, "has crashed repeatedly %s", assessment_describe_instance(c, i, mem));
+
+    return wire_text_sanitize(mem, bytes_str(text), SERVICE_INFO_PROBLEM_MAX);
+}
+
 static void fill_service(const struct endpoint_set *ep, const struct scheduler *scheduler,
                          const struct context *c, const struct turn *t, const struct service *s,
                          const struct get_services *request, struct service_info *info,
@@ -157,6 +172,8 @@ static void fill_service(const struct endpoint_set *ep, const struct scheduler *
 
     if (info->condition == SERVICE_CONDITION_SCALED_TO_ZERO && info->registered)
         info->condition = SERVICE_CONDITION_HEALTHY;
+    if (!info->problem.len)
+        info->problem = describe_crashes(&c->catalog, s, mem);
     if (!info->problem.len) {
         info->problem = explain_broken_rule(&c->catalog, s, ranking);
         if (!info->problem.len)

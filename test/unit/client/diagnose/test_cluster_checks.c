@@ -133,6 +133,29 @@ static void a_problem_and_its_alert_count_once(void **state)
     findings_deinit(&f);
 }
 
+static void a_service_between_two_crashes_is_not_called_healthy(void **state)
+{
+    (void)state;
+    struct service_info web = {.id = {{1}},
+                               .name = bytes_str("web"),
+                               .count = 1,
+                               .healthy = 1,
+                               .condition = SERVICE_CONDITION_DEGRADED,
+                               .problem = bytes_str("has crashed repeatedly")};
+    struct alert_info alert = {
+        .rule = bytes_str("crash-loop"), .subject = web.name, .severity = ALERT_SEVERITY_CRITICAL};
+    struct findings f = {0};
+    struct buf out = {0};
+
+    check_named("services")->evaluate(&f, &(struct services){.services = &web, .services_n = 1}, 0);
+    check_named("alerts")->evaluate(&f, &(struct alert_list){.alerts = &alert, .alerts_n = 1}, 0);
+    findings_print(&out, &f);
+    assert_non_null(strstr(buf_cstr(&out), "failed   services      web: has crashed repeatedly\n"));
+    assert_int_equal(f.failures, 1);
+    buf_deinit(&out);
+    findings_deinit(&f);
+}
+
 static void an_uncounted_alert_is_not_printed_as_a_warning(void **state)
 {
     (void)state;
@@ -160,6 +183,7 @@ int main(void)
         cmocka_unit_test(a_missing_permission_is_no_failure_but_silence_is),
         cmocka_unit_test(a_host_without_members_has_not_joined),
         cmocka_unit_test(a_problem_and_its_alert_count_once),
+        cmocka_unit_test(a_service_between_two_crashes_is_not_called_healthy),
         cmocka_unit_test(an_uncounted_alert_is_not_printed_as_a_warning),
     };
 

@@ -126,6 +126,32 @@ static void later_crashes_alert_until_a_process_stays_up(void **state)
     world_free(w);
 }
 
+static const struct service_info *listed_service(struct world *w)
+{
+    const struct services *all = world_question(w, 0, WIRE_GET_SERVICES, &(struct get_services){0});
+
+    return all->services;
+}
+
+static void a_service_is_not_healthy_between_its_crashes(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    deploy_for(w, app(w, 1, "good", false), SOON);
+    exit_repeatedly(w, 2, 62);
+    for (unsigned crashes = 3; crashes <= 10; crashes++) {
+        exit_repeatedly(w, 1, 62);
+        world_until(w, listed_service(w)->healthy == 1, SOON);
+        assert_int_equal(listed_service(w)->condition, SERVICE_CONDITION_DEGRADED);
+        assert_has(listed_service(w)->problem, "exited with status 62");
+    }
+    world_pass(w, SOON);
+    assert_int_equal(listed_service(w)->condition, SERVICE_CONDITION_HEALTHY);
+    assert_int_equal(listed_service(w)->problem.len, 0);
+    world_free(w);
+}
+
 static void a_stack_that_keeps_crashing_is_no_release_to_return_to(void **state)
 {
     (void)state;
@@ -356,6 +382,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(crashes_fail_a_live_release_with_or_without_a_check),
         cmocka_unit_test(later_crashes_alert_until_a_process_stays_up),
+        cmocka_unit_test(a_service_is_not_healthy_between_its_crashes),
         cmocka_unit_test(a_stack_that_keeps_crashing_is_no_release_to_return_to),
         cmocka_unit_test(status_0_is_no_crash),
         cmocka_unit_test(crashes_before_a_deploy_do_not_count),
