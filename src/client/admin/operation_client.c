@@ -107,11 +107,14 @@ static int poll_until_end(struct operation_client *c, struct ulid id)
             is_cancelled =
                 connection_query(c->conn, WIRE_CANCEL_OPERATION, &(struct cancel_operation){id},
                                  WIRE_DONE, CONN_TIMEOUT_MS) != NULL;
+        struct conn_result res = connection_try(
+            c->conn, WIRE_GET_OPERATIONS, &(struct get_operations){.id = id}, CONN_TIMEOUT_MS);
         const struct operation_list *found =
-            connection_query(c->conn, WIRE_GET_OPERATIONS, &(struct get_operations){.id = id},
-                             WIRE_OPERATION_LIST, CONN_TIMEOUT_MS);
+            res.result == KITH_CLIENT_OK && res.kind == WIRE_OPERATION_LIST ? res.response : NULL;
         int status = CONTINUES;
 
+        if (res.result == KITH_CLIENT_TIMEOUT)
+            connection_switch_host(c->conn);
         if (found && found->operations_n) {
             seen_us = clock_now_us();
             status = report_state(c, found->operations);

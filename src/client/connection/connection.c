@@ -121,6 +121,20 @@ void connection_close(struct connection *conn)
     conn->is_broken = false;
 }
 
+void connection_switch_host(struct connection *conn)
+{
+    struct kith_context *c = conn->context;
+
+    if (!uses_context(conn) || c->hosts_n < 2)
+        return;
+    uint32_t next = (c->first + 1) % c->hosts_n;
+
+    if (!diagnostics_is_json())
+        kith_progress("kith: %s does not respond; trying %s", c->hosts[c->first], c->hosts[next]);
+    connection_close(conn);
+    contexts_prefer(c, next);
+}
+
 bool connection_forward(const struct connection *conn, int *ret_fd, const char *host,
                         const char *port)
 {

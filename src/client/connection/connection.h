@@ -86,6 +86,11 @@ bool connection_is_indirect(const struct connection *conn);
 bool connection_forward(const struct connection *conn, int *ret_fd, const char *host,
                         const char *port);
 
+/* For a caller that polls, after a timeout: the connection to a host that has lost power stays open for minutes. The
+ * next request begins with the next host of the context, which may not know the latest changes. Does nothing if there
+ * is no other host. */
+void connection_switch_host(struct connection *conn);
+
 /* The next request opens a new connection. */
 void connection_close(struct connection *conn);
 void connection_deinit(struct connection *conn);

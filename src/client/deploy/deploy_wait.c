@@ -10,6 +10,8 @@
 #define POLL_US    100000
 /* How long the command waits for a blocked service that no release waits for. */
 #define BLOCKED_US (10 * KITH_SEC)
+/* How long a host may be silent before the command says so, and tries another one. */
+#define SILENCE_US (4 * KITH_SEC)
 /* Longer than a reload of HAProxy may take (PROXY_LOAD_TIMEOUT). */
 #define ROUTES_US (30 * KITH_SEC)
 
@@ -30,6 +32,10 @@ struct wait_state {
     bool has_reported_failing;
     const struct stack_info *settled;
     kith_time routes_deadline_us; /* 0 until the services have settled */
+    kith_time responded_us;
+    uint32_t accepting_host; /* its index in the context */
+    bool has_no_release;     /* according to the accepting host */
+    bool has_reported_silence;
 };
 
 /* Fills in what a host of release 0.4.0 or older does not report. */
@@ -319,7 +325,41 @@ static struct conn_result query_release(struct wait_state *w)
     return res;
 }
 
-/* Returns NULL if the host does not respond. The release is read last, so it explains what the services show. */
+/* Another host may not have the deploy yet, and would show the previous release as settled. */
+static bool is_host_behind(struct wait_state *w)
+{
+    if (w->release)
+        return false;
+    if (w->conn->context->first == w->accepting_host) {
+        w->has_no_release = true;
+        return false;
+    }
+    struct conn_result res =
+        connection_try(w->conn, WIRE_GET_COMMANDS,
+                       &(struct get_commands){.id = w->watch->command, .limit = 1}, REQUEST_MS);
+    const struct failed *refusal = res.response;
+
+    if (res.result != KITH_CLIENT_OK)
+        return true;
+    return res.kind == WIRE_FAILED &&
+           !(refusal->code == FAIL_CODE_NOT_ALLOWED && w->has_no_release);
+}
+
+static void handle_silence(struct wait_state *w, enum kith_client_result result)
+{
+    if (result == KITH_CLIENT_UNREACHABLE)
+        connection_close(w->conn);
+    if (clock_now_us() - w->responded_us < SILENCE_US)
+        return;
+    if (!w->has_reported_silence)
+        kith_progress("waiting: no host reports the progress of the deploy");
+    w->has_reported_silence = true;
+    if (result == KITH_CLIENT_TIMEOUT)
+        connection_switch_host(w->conn);
+}
+
+/* Returns NULL if the host does not respond, or does not know the deploy yet. The release is read last, so it explains
+ * what the services show. */
 static const struct stack_list *poll_host(struct connection *conn, struct wait_state *w)
 {
     struct conn_result res =
@@ -329,10 +369,18 @@ static const struct stack_list *poll_host(struct connection *conn, struct wait_s
 
     if (all && all->stacks_n && all->stacks->release)
         res = query_release(w);
-    if (res.result == KITH_CLIENT_UNREACHABLE)
-        connection_close(conn);
     w->release = get_release(res);
-    return res.result == KITH_CLIENT_OK ? all : NULL;
+    if (res.result != KITH_CLIENT_OK) {
+        handle_silence(w, res.result);
+        return NULL;
+    }
+    if (all && is_host_behind(w)) {
+        handle_silence(w, KITH_CLIENT_OK);
+        return NULL;
+    }
+    w->responded_us = clock_now_us();
+    w->has_reported_silence = false;
+    return all;
 }
 
 /* After an undo the stack settles too, but not on what was deployed. A token may lack the permission to see that. */
@@ -388,7 +436,7 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
             if (clock_now_us() >= deadline_us)
                 return kith_failed_with(
                     "wait_timeout",
-                    "the host does not respond; the deploy continues: see `kith ps`");
+                    "no host reports the progress, but the deploy may continue: see `kith ps`");
             continue;
         }
         if (!all->stacks_n)
@@ -418,7 +466,8 @@ const struct stack_info *deploy_wait(struct connection *conn, const struct deplo
 {
     struct arena mem = {0};
     struct wait_state w = {watch, conn,
-                           .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
+                           .watched = arena_array(&mem, watch->count, sizeof(*w.watched)),
+                           .responded_us = clock_now_us(), .accepting_host = conn->context->first};
 
     w.progress = deploy_progress_new(watch->count);
     int status = poll_until_settled(conn, &w);

@@ -168,6 +168,37 @@ static void a_failing_release_can_still_be_taken_over(void **state)
         follow_takeover(s, own, (struct release){RELEASE_STAGE_LIVE, .web = 2, .worker = 3}));
 }
 
+/* ---- a lost host ---- */
+
+/* The other host does not know the release at first, and shows the previous one as settled. */
+static void a_silent_host_is_left_for_one_that_knows_the_release(void **state)
+{
+    struct staged *s = *state;
+    struct stage silent;
+    int shown = 0;
+
+    stage_init(&silent);
+    say_settled(&silent);
+    say_release(&silent, (struct release){RELEASE_STAGE_ROLLING, .web = 2});
+    stage_ignore(&silent, WIRE_GET_STACKS);
+    stage_start(&silent);
+    say_settled(&s->stage);
+    staged_refuse(s, WIRE_GET_RELEASES, FAIL_CODE_NOT_FOUND);
+    say_release(&s->stage, (struct release){RELEASE_STAGE_LIVE, .web = 2});
+    s->context = (struct kith_context){.name = "prod",
+                                       .directory = s->stage.dir,
+                                       .hosts = {silent.socket, s->stage.socket},
+                                       .hosts_n = 2};
+    s->conn.options = (struct connection_options){
+        .directory = s->stage.dir, .has_timeout = true, .timeout_ms = 20000};
+    const struct stack_info *stack = follow(s, &shown);
+
+    stage_stop(&silent);
+    stage_deinit(&silent);
+    assert_non_null(stack);
+    assert_int_equal(staged_count(s, WIRE_GET_RELEASES), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +211,7 @@ int main(void)
         STAGED_TEST(a_count_is_an_update_too),
         STAGED_TEST(a_deploy_fails_at_once_if_all_its_updates_are_replaced),
         STAGED_TEST(a_failing_release_can_still_be_taken_over),
+        STAGED_TEST(a_silent_host_is_left_for_one_that_knows_the_release),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
