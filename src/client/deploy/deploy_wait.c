@@ -38,9 +38,11 @@ struct wait_state {
     bool has_reported_silence;
 };
 
-/* Fills in what a host of release 0.4.0 or older does not report. */
+/* Gives the phase of the deployed version, also from a host of release 0.4.0 or older, which reports none. */
 static struct stack_service complete_report(struct stack_service s, struct arena *mem)
 {
+    if (s.blocker == BLOCKER_ROLLED_BACK) /* the phase is that of the previous version */
+        s.phase = PROGRESS_PHASE_FAILED;
     if (s.phase != PROGRESS_PHASE_UNKNOWN)
         return s;
     s.phase = s.failure.len   ? PROGRESS_PHASE_FAILED

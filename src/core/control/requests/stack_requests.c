@@ -26,7 +26,6 @@ struct stack_listing {
 static void report_problem(struct stack_service *info, const struct stack_listing *l,
                            const struct assessment *a)
 {
-    info->phase = a->phase;
     info->blocker = a->blocker;
     info->problem = wire_text_sanitize(l->mem, bytes_str(a->problem), STACK_SERVICE_PROBLEM_MAX);
     info->instance = a->instance;
@@ -194,6 +193,7 @@ static struct stack_service describe_service(const struct stack_listing *l, cons
     info.waiting_for = wire_text_sanitize(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITING_FOR_MAX);
     buf_deinit(&waits);
     report_problem(&info, l, &of_applied);
+    info.phase = a.phase; /* after a rollback, that of the version to which it has returned */
     info.state = bytes_str(describe_state(c, s, spec, &a, info.failure.len > 0));
     find_running_image(l, s, &info);
     list_hosts(l, s, &info);

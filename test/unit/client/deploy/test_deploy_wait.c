@@ -63,6 +63,17 @@ static void the_failure_of_an_older_host_counts(void **state)
     assert_int_equal(shown, 1);
 }
 
+static void a_rollback_fails_a_deploy_without_a_release(void **state)
+{
+    int shown = 0;
+
+    respond(*state, (struct stack_service){.settled = true,
+                                           .phase = PROGRESS_PHASE_COMPLETE,
+                                           .blocker = BLOCKER_ROLLED_BACK});
+    assert_null(follow(*state, &shown));
+    assert_int_equal(shown, 1);
+}
+
 /* ---- releases ---- */
 
 static void say_settled(struct stage *stage)
@@ -205,6 +216,7 @@ int main(void)
         STAGED_TEST(the_client_does_not_judge_exits),
         STAGED_TEST(the_failure_of_an_older_host_counts),
         STAGED_TEST(a_crash_loop_fails_and_shows_the_output),
+        STAGED_TEST(a_rollback_fails_a_deploy_without_a_release),
         STAGED_TEST(a_deploy_succeeds_if_some_of_its_updates_go_live),
         STAGED_TEST(a_deploy_fails_with_the_release_that_has_some_of_its_updates),
         STAGED_TEST(a_version_is_taken_over_with_any_count),

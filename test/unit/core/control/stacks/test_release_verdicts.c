@@ -171,6 +171,21 @@ static void a_stack_that_keeps_crashing_is_no_release_to_return_to(void **state)
     }
 }
 
+static void a_service_that_serves_after_its_rollback_has_not_failed(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    deploy_for(w, app(w, 1, "good", true), SOON);
+    deploy_for(w, app(w, 2, "crash", true), 4 * SOON);
+    expect_release(w, RELEASE_STAGE_FAILED, BLOCKER_ROLLED_BACK);
+    assert_true(first_service(w)->settled);
+    assert_int_equal(first_service(w)->phase, PROGRESS_PHASE_COMPLETE);
+    assert_int_equal(first_service(w)->blocker, BLOCKER_ROLLED_BACK);
+    assert_has(first_service(w)->failure, "rolled back");
+    world_free(w);
+}
+
 static void status_0_is_no_crash(void **state)
 {
     (void)state;
@@ -384,6 +399,7 @@ int main(void)
         cmocka_unit_test(later_crashes_alert_until_a_process_stays_up),
         cmocka_unit_test(a_service_is_not_healthy_between_its_crashes),
         cmocka_unit_test(a_stack_that_keeps_crashing_is_no_release_to_return_to),
+        cmocka_unit_test(a_service_that_serves_after_its_rollback_has_not_failed),
         cmocka_unit_test(status_0_is_no_crash),
         cmocka_unit_test(crashes_before_a_deploy_do_not_count),
         cmocka_unit_test(a_database_that_never_listens_is_never_live),
