@@ -129,6 +129,7 @@ components:
         stack: {type: string}
         service: {type: string}
         state: {type: string, enum: [running, cleaning, failed, succeeded]}
+        cancelled: {type: boolean, description: It was cancelled. Its state is then cleaning or failed.}
         started: {type: string, format: date-time}
         updated: {type: string, format: date-time}
         author: {type: string}

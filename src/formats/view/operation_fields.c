@@ -12,12 +12,22 @@ static json_t *make_message(const void *item)
     return json_sprintf(BYTES_FMT, BYTES_ARG(text));
 }
 
+static json_t *name_state(const void *item)
+{
+    const struct operation_info *info = item;
+    bool is_cancelled = info->cancelled && info->state == OPERATION_STATE_FAILED;
+
+    return json_string(is_cancelled ? "cancelled" : operation_state_name(info->state));
+}
+
 static const struct column operation_items[] = {
     {.name = "id", .title = "ID", .field = "id"},
     {.name = "kind", .title = "KIND", .field = "kind"},
     {.name = "stack", .title = "STACK", .field = "stack"},
     {.name = "service", .title = "SERVICE", .field = "service", .optional = true},
-    {.name = "state", .title = "STATE", .field = "state"},
+    {.name = "state", .field = "state"},
+    {.title = "STATE", .as = COLUMN_COMPUTED, .make = name_state},
+    {.name = "cancelled", .field = "cancelled"},
     {.name = "started", .title = "STARTED", .field = "started_ms", .as = COLUMN_TIME},
     {.name = "updated", .title = "UPDATED", .field = "updated_ms", .as = COLUMN_TIME, .wide = true},
     {.name = "author", .title = "AUTHOR", .field = "author", .wide = true},

@@ -158,6 +158,7 @@ struct operation_info operation_summarize(const struct operation_row *row)
                                    .waiting_for = row->waiting_for,
                                    .error = row->error,
                                    .error_code = row->error_code,
+                                   .cancelled = row->cancelled,
                                    .log = row->log,
                                    .log_n = row->log_n,
                                    .services = row->rehearsal.services,

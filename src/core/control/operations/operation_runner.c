@@ -232,10 +232,12 @@ static void run_step(struct operation_runner *r, struct operation *op)
     if (before.step_ms > op->now_ms ||
         (before.needs_majority && before.step_ms < r->resumed_ms && r->resumed_ms <= op->now_ms))
         op->row.step_ms = op->now_ms;
-    if (cancel && before.state == OPERATION_STATE_RUNNING)
+    if (cancel && before.state == OPERATION_STATE_RUNNING) {
+        op->row.cancelled = true;
         operation_fail(op, "it was cancelled by " BYTES_FMT, BYTES_ARG(cancel->author));
-    else if (!operation_calls_has_earlier(&r->calls, &before))
+    } else if (!operation_calls_has_earlier(&r->calls, &before)) {
         operation_advance(op, procedures[before.kind]);
+    }
     if (wire_equal(&operation_row_struct, &before, &op->row) &&
         before.updated_ms > op->now_ms - HEARTBEAT_MS)
         return;

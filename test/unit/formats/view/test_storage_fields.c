@@ -1,9 +1,11 @@
 #include "formats/view/view.h"
 
+#include "core/wire/gen/operation.h"
 #include "core/wire/gen/volume.h"
 #include "test.h"
 
 #include <jansson.h>
+#include <string.h>
 
 static void print(struct buf *out, struct volume_info v, enum view_format format)
 {
@@ -72,9 +74,25 @@ static void copies_that_are_missing_are_shown(void **state)
                  "rows  -      h1    ready  -         -     -            none    -         -\n");
 }
 
+static void a_cancelled_operation_is_not_listed_as_failed(void **state)
+{
+    (void)state;
+    for (int cancelled = 0; cancelled <= 1; cancelled++) {
+        struct operation_info op = {.state = OPERATION_STATE_FAILED, .cancelled = cancelled};
+        struct buf out = {0};
+
+        assert_int_equal(view_response(&out, WIRE_OPERATION_LIST, &(struct operation_list){&op, 1},
+                                       (struct view_style){.format = VIEW_TABLE}),
+                         0);
+        assert_non_null(strstr(buf_cstr(&out), cancelled ? " cancelled " : " failed "));
+        buf_deinit(&out);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_cancelled_operation_is_not_listed_as_failed),
         cmocka_unit_test(a_table_without_copies_has_no_columns_for_them),
         cmocka_unit_test(each_copy_is_shown_with_its_age),
         cmocka_unit_test(copies_that_are_missing_are_shown),

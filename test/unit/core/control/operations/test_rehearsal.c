@@ -308,6 +308,8 @@ static bool run_with_fault(enum fault fault, unsigned writes)
         assert_string_equal(error, "");
     if (fault == LOW_MEMORY && !is_decided)
         assert_has(bytes_str(error), "short of memory");
+    assert_int_equal(operation_summarize(read_row(w, coordinator)).cancelled,
+                     strstr(error, "was cancelled") != NULL);
     cluster_free(w);
     return is_open;
 }
