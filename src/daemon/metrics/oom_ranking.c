@@ -260,6 +260,19 @@ static kith_time read_cpu_time(void)
     return used.tv_sec * KITH_SEC + used.tv_nsec / 1000;
 }
 
+/* Measures again, because memory that an instance has freed during the scan is missing from its usage. */
+static uint64_t measure_other_users(struct oom_ranking *r, struct memory_level before,
+                                    const struct metric_usage *usages, kith_time now_us)
+{
+    struct memory_level after = memory_gauge_measure(&r->gauge, now_us);
+    struct memory_level level = after.available_bytes > before.available_bytes ? after : before;
+    uint64_t bytes = level.total_bytes - level.available_bytes;
+
+    for (uint32_t k = 0; k < r->instances_n; k++)
+        bytes -= usages[k].memory_bytes < bytes ? usages[k].memory_bytes : bytes;
+    return bytes;
+}
+
 bool oom_ranking_poll(struct oom_ranking *r, kith_time now_us, struct event_pressure *ret,
                       struct arena *mem)
 {
@@ -267,21 +280,20 @@ bool oom_ranking_poll(struct oom_ranking *r, kith_time now_us, struct event_pres
     bool is_low = level.available_bytes < level.total_bytes / LOW_DIVISOR;
 
     ret->memory_short = level.available_bytes < level.total_bytes / SHORT_DIVISOR;
-    find_victims(r, ret, mem);
-    if (!r->instances_n || !level.total_bytes || now_us < (is_low ? r->earliest_us : r->routine_us))
-        return ret->host_oom;
-    kith_time cpu_us = read_cpu_time();
-    const struct metric_usage *usages = rank_instances(r, level.total_bytes, mem);
+    if (r->instances_n && level.total_bytes &&
+        now_us >= (is_low ? r->earliest_us : r->routine_us)) {
+        kith_time cpu_us = read_cpu_time();
+        const struct metric_usage *usages = rank_instances(r, level.total_bytes, mem);
 
-    r->earliest_us = now_us + (read_cpu_time() - cpu_us) * PAUSE_FACTOR;
-    r->routine_us = now_us + ROUTINE_INTERVAL;
-    if (!is_low)
-        return ret->host_oom;
-    ret->usages = usages;
-    ret->usages_n = r->instances_n;
-    ret->other_bytes = level.total_bytes - level.available_bytes;
-    for (uint32_t k = 0; k < ret->usages_n; k++)
-        ret->other_bytes -=
-            usages[k].memory_bytes < ret->other_bytes ? usages[k].memory_bytes : ret->other_bytes;
-    return true;
+        r->earliest_us = now_us + (read_cpu_time() - cpu_us) * PAUSE_FACTOR;
+        r->routine_us = now_us + ROUTINE_INTERVAL;
+        if (is_low) {
+            ret->usages = usages;
+            ret->usages_n = r->instances_n;
+            ret->other_bytes = measure_other_users(r, level, usages, now_us);
+        }
+    }
+    /* After the scan, so that a kill that has distorted it is in the same report. */
+    find_victims(r, ret, mem);
+    return ret->host_oom || ret->usages_n;
 }

@@ -17,6 +17,7 @@
 struct memory_pressure {
     uint64_t order_hash; /* of the last EFFECT_RANK_MEMORY */
     struct top_users users;
+    uint64_t instances_bytes; /* their sum without the rest of the host */
     /* Their age. It is not a time, because the shortage can stall this host before the kill. */
     uint64_t users_ticks;
     /* The last kill: */
@@ -108,12 +109,19 @@ static void record_users(struct memory_pressure *m, const struct local_instances
         if (i && i->spec)
             top_users_add(&users, "", i->spec->name, e->usages[k].memory_bytes);
     }
-    if (users.total_bytes < m->users.total_bytes && m->users_ticks < PEAK_TICKS) {
+    uint64_t instances_bytes = users.total_bytes - e->other_bytes;
+    bool is_below_peak = users.total_bytes < m->users.total_bytes && m->users_ticks < PEAK_TICKS;
+    /* A killed process no longer counts for its instance while the kernel is still freeing its memory. */
+    bool is_distorted =
+        e->host_oom && instances_bytes < m->instances_bytes && m->users_ticks < USERS_TICKS;
+
+    if (is_below_peak || is_distorted) {
         top_users_deinit(&users);
         return;
     }
     top_users_deinit(&m->users);
     m->users = users;
+    m->instances_bytes = instances_bytes;
     m->users_ticks = 0;
 }
 

@@ -215,6 +215,29 @@ static void test_kill_names_the_users_from_before_it(void **state)
     world_free(w);
 }
 
+static void test_memory_that_a_kill_is_freeing_is_not_blamed_on_the_host(void **state)
+{
+    (void)state;
+    struct world *w = begin(world_spec("app", 1, NULL), /* evicts= */ false);
+    struct metric_usage usage = {.instance = w->nodes[0].processes->instance,
+                                 .memory_bytes = 3 * GIB};
+    struct event_pressure e = {
+        .usages = &usage, .usages_n = 1, .other_bytes = GIB, .oom_victims = &usage.instance};
+
+    report(w, e);
+    usage.memory_bytes = MIB;
+    e.other_bytes = 5 * GIB;
+    e.host_oom = true;
+    e.oom_victims_n = 1;
+    report(w, e);
+    assert_non_null(strstr(cause(w, SHORTAGE_MEMORY), "app (3 GiB), the rest of the host (1 GiB)"));
+    usage.memory_bytes = 5 * GIB; /* a leak in many workers outgrows the kills */
+    e.other_bytes = GIB;
+    report(w, e);
+    assert_non_null(strstr(cause(w, SHORTAGE_MEMORY), "app (5 GiB), the rest of the host (1 GiB)"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +246,7 @@ int main(void)
         cmocka_unit_test(test_delay_grows_until_a_manual_restart),
         cmocka_unit_test(test_founder_of_an_existing_cluster_leaves_eviction_off),
         cmocka_unit_test(test_kill_names_the_users_from_before_it),
+        cmocka_unit_test(test_memory_that_a_kill_is_freeing_is_not_blamed_on_the_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
