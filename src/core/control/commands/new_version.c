@@ -13,6 +13,7 @@
 #include "core/control/services/dedicated_uid.h"
 #include "core/control/services/progress.h"
 #include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/serving.h"
 #include "core/control/stacks/stack_contents.h"
 #include "core/wire/route_lookup.h"
 
@@ -53,6 +54,20 @@ void new_version_apply(struct cmd_txn *cmd, const struct service *s,
         row.restart_stamp = desired_state_restart_stamp(cmd, s);
     cmd_txn_put_spec(cmd, &id, spec_id, spec);
     cmd_txn_put_service(cmd, &id, &row);
+}
+
+void new_version_derive(struct cmd_txn *cmd, const struct service *s, const struct ulid *source,
+                        const struct service_spec *spec, const struct ulid *spec_id)
+{
+    const struct state *state = cmd->turn->state;
+    const struct spec_row *from = version_read(state, &s->id, source, &cmd->mem),
+                          *target = version_read(state, &s->id, &s->row.spec, &cmd->mem);
+    uint64_t own = cmd->awaited_release;
+
+    if (service_is_held(s) && from && target && from->awaited_release == target->awaited_release)
+        cmd->awaited_release = from->awaited_release;
+    new_version_apply(cmd, s, spec, spec_id);
+    cmd->awaited_release = own;
 }
 
 struct service_spec new_version_inherit(struct cmd_txn *cmd, const struct service *s,
@@ -230,19 +245,23 @@ bool new_version_keep_additions(const struct catalog *c, struct service_spec *sp
 bool new_version_is_unproven(const struct state *state, struct bytes stack, const struct service *s,
                              const struct ulid *version, struct arena *mem)
 {
-    struct ulid command = version_command(state, &s->id, version);
+    const struct spec_row *row = stack.len ? version_read(state, &s->id, version, mem) : NULL;
 
-    if (!stack.len || !release_read(state, stack, &command, mem))
+    if (!row || (!row->awaited_release && !release_read(state, stack, &row->command, mem)))
         return false;
     struct releases all = releases_read(state, stack, mem);
+    bool is_from_release = false;
 
-    for (uint32_t k = 0; k < all.count; k++) {
-        const struct release_service *e = release_find_service(&all.items[k], s->row.name);
+    for (const struct release_row *r = all.items; r < all.items + all.count; r++) {
+        const struct release_service *e = release_find_service(r, s->row.name);
+        bool is_live = r->stage == RELEASE_STAGE_LIVE;
 
-        if (e && all.items[k].stage == RELEASE_STAGE_LIVE && ulid_equal(&e->version, version))
+        if (e && is_live && ulid_equal(&e->version, version))
             return false;
+        is_from_release |=
+            ulid_equal(&r->id, &row->command) || (r->order == row->awaited_release && !is_live);
     }
-    return true;
+    return is_from_release;
 }
 
 bool new_version_keep_protection(const struct catalog *c, struct service_spec *spec,
@@ -252,7 +271,8 @@ bool new_version_keep_protection(const struct catalog *c, struct service_spec *s
 
     if (!from)
         return false;
-    return new_version_is_unproven(c->state, from->stack.name, s, &s->row.spec, mem)
+    return new_version_is_unproven(c->state, from->stack.name, s, &s->row.spec, mem) ||
+                   serving_find_held_retention(c, s, mem)
                ? new_version_keep_additions(c, spec, from, mem)
                : copy_protection(c, spec, from, mem);
 }
@@ -323,6 +343,6 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
         rollback_data_mark_good(cmd, &s->id, &spec_id);
     }
     warn_of_lost_protection(cmd, current, &next);
-    new_version_apply(cmd, s, &next, &spec_id);
+    new_version_derive(cmd, s, &target, &next, &spec_id);
     return true;
 }

@@ -24,7 +24,11 @@ uint32_t new_version_health_baseline(const struct cmd_txn *cmd, const struct ser
 /* Writes `spec` as the new version `spec_id`, and makes it the service's applied version. */
 void new_version_apply(struct cmd_txn *cmd, const struct service *s,
                        const struct service_spec *spec, const struct ulid *spec_id);
-/* Whether a release has written the version, and no release has succeeded with it. */
+/* The same for a `spec` that was made from the version `source`. If that awaits the migration of a release, so does
+ * the new one, and a failure of the release reverts both. */
+void new_version_derive(struct cmd_txn *cmd, const struct service *s, const struct ulid *source,
+                        const struct service_spec *spec, const struct ulid *spec_id);
+/* Whether a release has written the version or its source, and no release has succeeded with it. */
 bool new_version_is_unproven(const struct state *state, struct bytes stack, const struct service *s,
                              const struct ulid *version, struct arena *mem);
 /* Going back to older code must not remove the protection of the data. Gives `spec` the backups, copies and snapshots

@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/new_version.h"
+#include "core/control/stacks/serving.h"
 
 static bool has_digest(const struct stack_row *source, struct bytes digest)
 {
@@ -63,12 +64,13 @@ void release_drift_undo_protection(const struct catalog *c, struct service_spec 
     const struct release_row *r = release_read_target(c->state, spec->stack.name, mem);
     const struct release_service *e = release_find_service(r, spec->name);
 
-    if (!s || !e || r->stage != RELEASE_STAGE_LIVE ||
-        !new_version_is_unproven(c->state, r->stack, s, &s->row.spec, mem))
+    if (!s || !e || r->stage != RELEASE_STAGE_LIVE)
         return;
-    const struct service_spec *live = version_spec(c->state, &e->id, &e->version, mem),
+    const struct service_spec *live = serving_find_held_retention(c, s, mem),
                               *failed = version_spec(c->state, &s->id, &s->row.spec, mem);
 
+    if (!live && new_version_is_unproven(c->state, r->stack, s, &s->row.spec, mem))
+        live = version_spec(c->state, &e->id, &e->version, mem);
     if (!live || !failed)
         return;
     struct service_spec proven = *live;

@@ -240,7 +240,7 @@ static void migrate_service(struct cmd_txn *cmd, const struct service *s, struct
     }
     cmd_txn_add_service(cmd, &s->id);
     cmd_txn_report(cmd, "changed", s->row.name);
-    new_version_apply(cmd, s, &spec, &spec_id);
+    new_version_derive(cmd, s, &s->row.spec, &spec, &spec_id);
 }
 
 void rename_migrate_references(struct cmd_txn *cmd)

@@ -65,6 +65,6 @@ bool resize_service(struct cmd_txn *cmd, const struct service *s, const struct c
     print_size(&cmd->text, &current->resources);
     if (request->why.len)
         buf_printf(&cmd->text, ", " BYTES_FMT, BYTES_ARG(request->why));
-    new_version_apply(cmd, s, &spec, &spec_id);
+    new_version_derive(cmd, s, &s->row.spec, &spec, &spec_id);
     return true;
 }

@@ -357,7 +357,7 @@ static void reapply_version(struct cmd_txn *cmd, const struct service *s,
     if (previous) {
         struct service_spec spec = new_version_inherit(cmd, s, previous);
 
-        new_version_apply(cmd, s, &spec, &spec_id);
+        new_version_derive(cmd, s, version, &spec, &spec_id);
     }
 }
 

@@ -22,12 +22,42 @@ struct decision {
 };
 
 /* This does not need the row of the version's own release, which may arrive later. */
-static bool is_pending(const struct decision *d, const struct ulid *version)
+static bool awaits_release(const struct decision *d, const struct ulid *version)
 {
-    const struct spec_row *row =
-        d->live ? version_read(d->catalog->state, &d->service->id, version, d->mem) : NULL;
+    const struct spec_row *row = version_read(d->catalog->state, &d->service->id, version, d->mem);
 
     return row && row->awaited_release > d->live->order;
+}
+
+/* The service's entry in the newest release, if that has the version, or is open and older than the version. */
+static const struct release_service *find_entry_of(const struct decision *d,
+                                                   const struct ulid *version)
+{
+    const struct state *state = d->catalog->state;
+    const struct release_row *r = release_read_newest(state, d->target->stack.name, d->mem);
+    const struct release_service *e = release_find_service(r, d->service->row.name);
+    struct ulid key[2] = {d->service->id, *version};
+    struct row row;
+
+    if (!e || ulid_equal(&e->version, version))
+        return e;
+    return release_is_open(r) &&
+                   state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
+                   row.version.minor > r->hlc
+               ? e
+               : NULL;
+}
+
+/* A version that another command writes on top of a pending one is pending too. */
+static bool is_pending(const struct decision *d, const struct ulid *version)
+{
+    if (!d->live)
+        return false;
+    if (awaits_release(d, version))
+        return true;
+    const struct release_service *e = find_entry_of(d, version);
+
+    return e && !ulid_equal(&e->version, version) && awaits_release(d, &e->version);
 }
 
 static bool follows_releases(const struct decision *d)
@@ -54,14 +84,9 @@ static struct decision begin_decision(const struct catalog *c, const struct serv
 /* What the newest release has recorded about the service before its target; NULL if that is unknown. */
 static const struct release_service *find_release_entry(const struct decision *d)
 {
-    const struct release_service *e =
-        release_find_service(release_read_newest(d->catalog->state, d->target->stack.name, d->mem),
-                             d->service->row.name);
+    const struct release_service *e = find_entry_of(d, &d->service->row.spec);
 
-    return e && ulid_equal(&e->version, &d->service->row.spec) &&
-                   !ulid_is_zero(&e->previous_version)
-               ? e
-               : NULL;
+    return e && !ulid_is_zero(&e->previous_version) ? e : NULL;
 }
 
 /* ---- the startable version ---- */
@@ -374,24 +399,56 @@ bool serving_is_released(const struct catalog *c, const struct service *s)
 
 /* ---- retention ---- */
 
-/* If `version` is from a later release than the live one, returns the specification in the live one; else NULL. */
-static const struct service_spec *find_live_spec(const struct catalog *c, const struct service *s,
-                                                 const struct ulid *version, struct arena *mem)
+/* Finds the last version up to *version that a release has written. Returns whether no live release has settled it. */
+static bool find_unproven_version(const struct state *state, const struct service *s,
+                                  const struct release_row *live, struct ulid *version,
+                                  struct arena *mem)
 {
-    struct bytes stack = target_spec(c, s)->stack.name;
-    const struct release_row *live = release_read_live(c->state, stack, mem);
+    const struct spec_row *row;
+
+    while ((row = version_read(state, &s->id, version, mem))) {
+        const struct release_row *author = release_read(state, live->stack, &row->command, mem);
+
+        if (author || row->awaited_release > live->order)
+            return (author ? author->order : row->awaited_release) > live->order;
+        if (!version_find_previous(state, &s->id, version, version))
+            break;
+    }
+    return false;
+}
+
+/* The specifications from a release that is not live, and from before it. Either both or none are NULL. */
+struct unproven_change {
+    const struct service_spec *from, *to;
+};
+
+/* A command outside a release, such as a resize, takes over the retention that it finds, and must not confirm it. So
+ * this looks through the versions of such commands. */
+static struct unproven_change find_unproven_change(const struct catalog *c, const struct service *s,
+                                                   struct ulid version, struct arena *mem)
+{
+    const struct release_row *live =
+        release_read_live(c->state, target_spec(c, s)->stack.name, mem);
     const struct release_service *e = release_find_service(live, s->row.name);
-    const struct spec_row *row = e && !ulid_equal(&e->version, version)
-                                     ? version_read(c->state, &s->id, version, mem)
-                                     : NULL;
+    struct unproven_change ret = {0};
 
-    if (!live || !row)
-        return NULL;
-    const struct release_row *author = release_read(c->state, stack, &row->command, mem);
+    if (!live || !e || ulid_equal(&e->version, &version) ||
+        !find_unproven_version(c->state, s, live, &version, mem))
+        return ret;
+    const struct service_spec *to = version_spec(c->state, &s->id, &version, mem);
 
-    return (author ? author->order : row->awaited_release) > live->order
-               ? version_spec(c->state, &e->id, &e->version, mem)
-               : NULL;
+    while (version_find_previous(c->state, &s->id, &version, &version)) {
+        struct ulid previous = version;
+
+        if (!find_unproven_version(c->state, s, live, &version, mem)) {
+            ret.from = version_spec(c->state, &s->id, &previous, mem);
+            break;
+        }
+    }
+    if (!ret.from) /* the service was created again, or the version is gone */
+        ret.from = version_spec(c->state, &e->id, &e->version, mem);
+    ret.to = ret.from ? to : NULL;
+    return ret;
 }
 
 static uint32_t larger(uint32_t a, uint32_t b)
@@ -414,14 +471,53 @@ static struct backup_retention keep_both(struct backup_retention a, struct backu
                                      .yearly = larger(a.yearly, b.yearly)};
 }
 
+/* `spec` has backups. If its retention is not that of the release, a user has stated it since. */
+static struct backup_retention hold_backups(const struct service_spec *spec,
+                                            struct unproven_change change)
+{
+    struct backup_retention keep = spec->backup->keep;
+
+    return change.to && change.to->backup && change.from->backup &&
+                   wire_equal(&backup_retention_struct, &keep, &change.to->backup->keep)
+               ? keep_both(keep, change.from->backup->keep)
+               : keep;
+}
+
+static uint32_t snapshots_of(const struct service_spec *spec)
+{
+    return spec->copies ? spec->copies->snapshots : 0;
+}
+
+static uint32_t held_snapshots(const struct service_spec *spec, struct unproven_change change)
+{
+    return change.to && snapshots_of(spec) == snapshots_of(change.to) ? snapshots_of(change.from)
+                                                                      : 0;
+}
+
+const struct service_spec *serving_find_held_retention(const struct catalog *c,
+                                                       const struct service *s, struct arena *mem)
+{
+    const struct service_spec *spec = target_spec(c, s);
+
+    if (!spec)
+        return NULL;
+    struct unproven_change change = find_unproven_change(c, s, s->row.spec, mem);
+
+    if (spec->backup) {
+        struct backup_retention keep = hold_backups(spec, change);
+
+        if (!wire_equal(&backup_retention_struct, &keep, &spec->backup->keep))
+            return change.from;
+    }
+    return held_snapshots(spec, change) > snapshots_of(spec) ? change.from : NULL;
+}
+
 struct backup_retention serving_backup_retention(const struct catalog *c, const struct service *s)
 {
     struct arena mem = {0};
-    const struct service_spec *live = find_live_spec(c, s, serving_version(s), &mem);
-    struct backup_retention keep = serving_spec(c, s)->backup->keep;
+    struct backup_retention keep =
+        hold_backups(serving_spec(c, s), find_unproven_change(c, s, *serving_version(s), &mem));
 
-    if (live && live->backup)
-        keep = keep_both(keep, live->backup->keep);
     arena_deinit(&mem);
     return keep;
 }
@@ -433,10 +529,9 @@ uint32_t serving_snapshot_retention(const struct catalog *c, const struct volume
 
     for (uint32_t k = 0; k < group->services_n; k++) {
         const struct service *s = group->services[k];
-        const struct service_spec *live = find_live_spec(c, s, &s->row.spec, &mem);
 
-        if (live && live->copies)
-            keep = larger(keep, live->copies->snapshots);
+        keep = larger(
+            keep, held_snapshots(target_spec(c, s), find_unproven_change(c, s, s->row.spec, &mem)));
     }
     arena_deinit(&mem);
     return keep;

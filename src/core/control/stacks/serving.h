@@ -27,6 +27,9 @@ bool serving_is_released(const struct catalog *c, const struct service *s);
  * these keep whatever it or the live release would. The first needs `has_backup`. */
 struct backup_retention serving_backup_retention(const struct catalog *c, const struct service *s);
 uint32_t serving_snapshot_retention(const struct catalog *c, const struct volume_group *group);
+/* If those keep more than the service's target asks for, returns the specification that they follow; else NULL. */
+const struct service_spec *serving_find_held_retention(const struct catalog *c,
+                                                       const struct service *s, struct arena *mem);
 /* Whether updates and migrations are preceded by a snapshot. A release that turns them off still gets its own. */
 bool serving_takes_snapshots(const struct catalog *c, const struct volume *v,
                              const struct volume_group *group);

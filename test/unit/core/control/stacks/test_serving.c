@@ -395,6 +395,100 @@ static void a_release_that_ends_snapshots_takes_one_before_its_migration(void **
     cluster_free(w);
 }
 
+#define DB(version, keep) ROWS "run: {image: 'db:" #version "'}, backup: {to: /b, keep: " #keep "}"
+
+enum writer { RESIZE, RESIZE_AND_UNDO, RESIZE_AND_ROLL_BACK, MIGRATE_NAMES, APPLY, WRITERS };
+
+/* Gives the service a version outside a release. For MIGRATE_NAMES, it has to need the service `mail`. */
+static void write_version(struct world *w, const char *name, enum writer writer)
+{
+    const struct service *s = world_service(w, 0, name);
+    struct ulid before = s->row.spec;
+    struct service_spec spec;
+
+    service_spec_copy(&w->kept, &spec, target_spec(catalog_of(w), s));
+    spec.resources.cpu_millis = 50;
+    if (writer == APPLY) {
+        assert_true(
+            world_question(w, 0, WIRE_APPLY, &(struct apply){.specs = &spec, .specs_n = 1}));
+    } else if (writer == MIGRATE_NAMES) {
+        (void)change(w, CHANGE(RENAME, "mail", .name = bytes_str("post")));
+        (void)change(w, &(struct change){.kind = COMMAND_KIND_MIGRATE});
+    } else {
+        (void)change(w, CHANGE(RESIZE, name, .cpu_millis = 50));
+    }
+    if (writer == RESIZE_AND_UNDO)
+        (void)change(w, &(struct change){.kind = COMMAND_KIND_UNDO, .command = s->row.command});
+    if (writer == RESIZE_AND_ROLL_BACK)
+        (void)change(w, CHANGE(ROLLBACK, name, .version = before));
+    assert_false(ulid_equal(&before, &s->row.spec));
+    world_pass(w, APP_SETTLE);
+}
+
+static struct world *start_with_mail(const char *web, const char *api)
+{
+    struct world *w = start(web, api);
+    struct service_spec mail = shop_spec(w, "mail", 1, false);
+
+    mail.name = bytes_str("mail");
+    mail.stack = (struct stack_member){0};
+    assert_true(world_question(w, 0, WIRE_APPLY, &(struct apply){.specs = &mail, .specs_n = 1}));
+    world_pass(w, APP_SETTLE);
+    return w;
+}
+
+static void a_count_waits_through_versions_of_other_commands(void **state)
+{
+    (void)state;
+    for (enum writer writer = 0; writer < WRITERS; writer++) {
+        struct world *w = start_with_mail(SITE AWAITS V1 "count: 3", NULL);
+
+        deploy(w, 2, SITE AWAITS V2 "needs: [mail], count: 1", NULL);
+        write_version(w, "app-web", writer);
+        assert_int_equal(world_running(w, "app-web"), 3);
+        end_processes(w, "app-migrate", 1);
+        world_pass(w, SOON);
+        assert_int_equal(world_running(w, "app-web"), 3);
+        /* Only a service file states its code. The others have that of the failed release. */
+        assert_int_equal(runs(w, "app-web", 2), writer == APPLY);
+        cluster_free(w);
+    }
+}
+
+static void retention_waits_through_versions_of_other_commands(void **state)
+{
+    (void)state;
+    const char *web = SITE AWAITS "count: 1";
+
+    for (enum writer writer = 0; writer < WRITERS; writer++) {
+        struct world *w = start_with_mail(web, DB(1, 9));
+
+        deploy(w, 2, web, "needs: [mail], " DB(2, 1));
+        write_version(w, "app-api", writer);
+        assert_int_equal(kept_backups(w), 9);
+        app_end_migration(w, writer != RESIZE);
+        assert_int_equal(kept_backups(w), writer == RESIZE ? 1 : 9);
+        cluster_free(w);
+    }
+}
+
+static void a_retention_that_a_command_states_applies_at_once(void **state)
+{
+    (void)state;
+    const char *web = SITE AWAITS "count: 1";
+    struct world *w = start(web, DB(1, 9));
+    struct app app = {0};
+
+    deploy(w, 2, web, DB(2, 1));
+    app_end_migration(w, 1);
+    app_add(w, &app, "api", DB(2, 4));
+    assert_true(
+        world_question(w, 0, WIRE_APPLY, &(struct apply){.specs = app.specs, .specs_n = 1}));
+    world_pass(w, APP_SETTLE);
+    assert_int_equal(kept_backups(w), 4);
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -414,6 +508,9 @@ int main(void)
         cmocka_unit_test(the_listed_ports_are_those_that_serve),
         cmocka_unit_test(snapshots_end_only_with_a_live_release),
         cmocka_unit_test(a_release_that_ends_snapshots_takes_one_before_its_migration),
+        cmocka_unit_test(a_count_waits_through_versions_of_other_commands),
+        cmocka_unit_test(retention_waits_through_versions_of_other_commands),
+        cmocka_unit_test(a_retention_that_a_command_states_applies_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
