@@ -9,6 +9,7 @@
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/new_version.h"
 #include "core/control/commands/release_data.h"
+#include "core/control/commands/release_drift.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/rollback_data.h"
 #include "core/control/commands/spec_ownership.h"
@@ -325,6 +326,9 @@ static const char *plan_service(const struct planner *p, const struct release_se
     struct service_spec *spec = &p->specs[p->plan->request.specs_n++];
 
     *spec = *earlier;
+    /* A partial deploy may have found the service on the version of a failed release. */
+    if (e->role == RELEASE_ROLE_UNTOUCHED)
+        release_drift_undo_protection(&p->context->catalog, spec, p->mem);
     if (current && new_version_keep_protection(&p->context->catalog, spec, s, p->mem))
         add_note(p, spec, "keeps its current settings for backups, copies and snapshots");
     if (current && ((current->backup && !spec->backup) || (current->copies && !spec->copies)))

@@ -399,6 +399,22 @@ bool serving_is_released(const struct catalog *c, const struct service *s)
 
 /* ---- retention ---- */
 
+/* Whether a live release from `order` on has deployed the service. A partial deploy only lists the others. */
+static bool was_deployed_since(const struct state *state, const struct service *s,
+                               const struct release_row *live, uint64_t order, struct arena *mem)
+{
+    struct releases all =
+        order <= live->order ? releases_read(state, live->stack, mem) : (struct releases){0};
+
+    for (uint32_t k = 0; k < all.count && all.items[k].order >= order; k++) {
+        const struct release_service *e = release_find_service(&all.items[k], s->row.name);
+
+        if (e && e->role != RELEASE_ROLE_UNTOUCHED && all.items[k].stage == RELEASE_STAGE_LIVE)
+            return true;
+    }
+    return false;
+}
+
 /* Finds the last version up to *version that a release has written. Returns whether no live release has settled it. */
 static bool find_unproven_version(const struct state *state, const struct service *s,
                                   const struct release_row *live, struct ulid *version,
@@ -409,8 +425,11 @@ static bool find_unproven_version(const struct state *state, const struct servic
     while ((row = version_read(state, &s->id, version, mem))) {
         const struct release_row *author = release_read(state, live->stack, &row->command, mem);
 
-        if (author || row->awaited_release > live->order)
-            return (author ? author->order : row->awaited_release) > live->order;
+        if (author)
+            return author->stage != RELEASE_STAGE_LIVE &&
+                   !was_deployed_since(state, s, live, author->order, mem);
+        if (row->awaited_release > live->order)
+            return true;
         if (!version_find_previous(state, &s->id, version, version))
             break;
     }
@@ -432,7 +451,7 @@ static struct unproven_change find_unproven_change(const struct catalog *c, cons
     const struct release_service *e = release_find_service(live, s->row.name);
     struct unproven_change ret = {0};
 
-    if (!live || !e || ulid_equal(&e->version, &version) ||
+    if (!live || !e || (e->role != RELEASE_ROLE_UNTOUCHED && ulid_equal(&e->version, &version)) ||
         !find_unproven_version(c->state, s, live, &version, mem))
         return ret;
     const struct service_spec *to = version_spec(c->state, &s->id, &version, mem);

@@ -489,6 +489,52 @@ static void a_retention_that_a_command_states_applies_at_once(void **state)
     cluster_free(w);
 }
 
+static void a_rollback_to_a_partial_deploy_does_not_adopt_a_failed_retention(void **state)
+{
+    (void)state;
+    const char *web = SITE AWAITS "count: 1";
+    struct world *w = start(web, DB(1, 9));
+
+    deploy(w, 2, web, DB(2, 1));
+    app_end_migration(w, 1);
+    for (unsigned version = 3; version <= 4; version++) {
+        struct app app = app_with_migration(w, version);
+
+        app_add(w, &app, "web", version == 3 ? web : SITE AWAITS "count: 2");
+        app.keeps_orphans = true;
+        assert_null(app_deploy(w, &app));
+        app_end_migration(w, 0);
+    }
+    ask(w, 0, WIRE_ROLL_BACK_RELEASE, &(struct roll_back_release){.stack = bytes_str("app")});
+    (void)accepted(w, "");
+    world_until(w, app_stage(w) == RELEASE_STAGE_LIVE, KITH_MIN);
+    assert_int_equal(kept_backups(w), 9);
+    cluster_free(w);
+}
+
+static void a_partial_deploy_does_not_adopt_the_retention_of_a_failed_release(void **state)
+{
+    (void)state;
+    const char *web = SITE AWAITS "count: 1";
+    struct world *w = start(web, DB(1, 9));
+
+    deploy(w, 2, web, DB(2, 1));
+    app_end_migration(w, 1);
+    for (unsigned version = 3; version <= 6; version++) {
+        struct app app = app_with_migration(w, version);
+
+        app_add(w, &app, "web", web);
+        if (version == 5)
+            app_add(w, &app, "api", DB(2, 1));
+        app.keeps_orphans = true;
+        assert_null(app_deploy(w, &app));
+        app_end_migration(w, 0);
+        assert_int_equal(app_stage(w), RELEASE_STAGE_LIVE);
+        assert_int_equal(kept_backups(w), version < 5 ? 9 : 1);
+    }
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -511,6 +557,8 @@ int main(void)
         cmocka_unit_test(a_count_waits_through_versions_of_other_commands),
         cmocka_unit_test(retention_waits_through_versions_of_other_commands),
         cmocka_unit_test(a_retention_that_a_command_states_applies_at_once),
+        cmocka_unit_test(a_rollback_to_a_partial_deploy_does_not_adopt_a_failed_retention),
+        cmocka_unit_test(a_partial_deploy_does_not_adopt_the_retention_of_a_failed_release),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
