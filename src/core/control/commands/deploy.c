@@ -511,8 +511,6 @@ static bool prepare_deployment(const struct prepare_args *p, const struct apply 
         members_feature_level(p->c->catalog.members) < FEATURE_REHEARSALS)
         return refuse_deploy(p, none,
                              "some hosts run a version without rehearsals: upgrade them first");
-    if (ulid_is_zero(&d->repeats))
-        row->requires_rehearsal = d->requires_rehearsal;
     row->origin = d->origin;
     row->images = d->images;
     row->images_n = d->images_n;

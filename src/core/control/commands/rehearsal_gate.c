@@ -1,6 +1,7 @@
 #include "core/control/commands/rehearsal_gate.h"
 
 #include "core/control/commands/deploy.h"
+#include "core/control/stacks/sources.h"
 #include "core/wire/gen/operation.h"
 
 struct key32 rehearsal_gate_fingerprint(const struct turn *t, const struct apply *request,
@@ -31,9 +32,12 @@ struct key32 rehearsal_gate_fingerprint(const struct turn *t, const struct apply
 
 bool rehearsal_gate_is_on(const struct state *state, struct bytes stack, struct arena *mem)
 {
+    const struct release_row *live = release_read_live(state, stack, mem);
     struct stack_row row;
 
-    return stack_row_get(state, STACK_ITSELF, stack, &row, mem) && row.requires_rehearsal;
+    return (live ? sources_get(&row, state, stack, &live->id, mem)
+                 : stack_row_get(state, STACK_ITSELF, stack, &row, mem)) &&
+           row.requires_rehearsal;
 }
 
 static bool has_passed(const struct turn *t, struct key32 fingerprint, struct arena *mem)

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_REHEARSAL_GATE_H
 /*
  * Decides whether a deploy must pass a rehearsal first (operations/rehearsal.h). It must if the stack has services, and
- * this deployment or the previous one requires rehearsals.
+ * this deployment or the live release requires rehearsals.
  *
  * The newest rehearsal with the deploy's fingerprint counts, for REHEARSAL_VALID_MS. A fingerprint covers the services
  * with their images and variables, and the stack's newest release, whose migration may have changed the schema.
@@ -16,7 +16,7 @@
 /* `request` must be as the client has sent it, with a deployment. The result reveals no password. */
 struct key32 rehearsal_gate_fingerprint(const struct turn *t, const struct apply *request,
                                         struct arena *mem);
-/* Whether the stack's last deploy has required rehearsals. */
+/* Whether the live release requires rehearsals, as its source records. Without one, the stack's last deploy counts. */
 bool rehearsal_gate_is_on(const struct state *state, struct bytes stack, struct arena *mem);
 bool rehearsal_gate_blocks(const struct context *c, const struct turn *t,
                            const struct apply *request, struct arena *mem);

@@ -4,6 +4,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
+#include "core/control/commands/rehearsal_gate.h"
 #include "core/control/commands/release_drift.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/spec_ownership.h"
@@ -132,17 +133,18 @@ static void adopt_running_stack(struct release_draft *d)
 {
     struct cmd_txn *cmd = d->cmd;
     struct release_row row = d->row;
-    struct stack_row source;
+    struct stack_row source = {0};
 
     row.id = cmd_txn_derive_id(&cmd->id, DERIVED_RELEASE, 0);
     row.description = bytes_str("found running");
     row.stage = RELEASE_STAGE_LIVE;
-    store_release(d, &row);
-    if (d->predecessor &&
-        sources_get(&source, cmd->turn->state, row.stack, &d->predecessor->id, &cmd->mem)) {
-        source.inherited = true;
+    source.inherited = d->predecessor && sources_get(&source, cmd->turn->state, row.stack,
+                                                     &d->predecessor->id, &cmd->mem);
+    source.name = row.stack;
+    source.requires_rehearsal = rehearsal_gate_is_on(cmd->turn->state, row.stack, &cmd->mem);
+    if (source.inherited || source.requires_rehearsal)
         sources_put(&cmd->control->context, cmd->turn, &row.id, &source);
-    }
+    store_release(d, &row);
     d->row.fallback = d->row.number++;
     d->row.fallback_order = d->row.order++;
     for (uint32_t k = 0; k < row.services_n; k++)
@@ -399,19 +401,48 @@ static bool find_matching_source(const struct release_draft *d, struct stack_row
     return false;
 }
 
+/* A rollback, an undo and an image update leave the requirement as it is. */
+static bool requires_rehearsal(const struct release_draft *d)
+{
+    return d->request && ulid_is_zero(&d->request->deployment->repeats)
+               ? d->request->deployment->requires_rehearsal
+               : rehearsal_gate_is_on(d->cmd->turn->state, d->row.stack, &d->cmd->mem);
+}
+
+/* For the times without a live release. */
+static void store_requirement(const struct release_draft *d)
+{
+    struct cmd_txn *cmd = d->cmd;
+    struct stack_row stack;
+
+    if (!d->row.stack.len ||
+        !stack_row_get(cmd->turn->state, STACK_ITSELF, d->row.stack, &stack, &cmd->mem) ||
+        stack.requires_rehearsal == requires_rehearsal(d))
+        return;
+    stack.requires_rehearsal = !stack.requires_rehearsal;
+    stack_row_put(&cmd->control->context, cmd->turn, STACK_ITSELF, stack.name, &stack);
+}
+
 static void store_source(const struct release_draft *d, const struct ulid *release)
 {
+    bool is_required = requires_rehearsal(d);
     struct stack_row source;
 
     if (d->source)
         source = *d->source;
-    else if (d->request || !find_matching_source(d, &source))
-        return;
-    source.inherited = is_going_back(d);
-    if (!source.inherited) {
-        source.images = d->request->deployment->images;
-        source.images_n = d->request->deployment->images_n;
+    if (d->source || (!d->request && find_matching_source(d, &source))) {
+        source.inherited = is_going_back(d);
+        if (!source.inherited) {
+            source.images = d->request->deployment->images;
+            source.images_n = d->request->deployment->images_n;
+        }
+    } else {
+        (void)sources_get(&source, d->cmd->turn->state, d->row.stack, release, &d->cmd->mem);
+        if (source.requires_rehearsal == is_required)
+            return;
+        source.name = d->row.stack;
     }
+    source.requires_rehearsal = is_required;
     sources_put(&d->cmd->control->context, d->cmd->turn, release, &source);
 }
 
@@ -429,6 +460,7 @@ void release_draft_commit(struct release_draft *d)
     struct cmd_txn *cmd = d->cmd;
     struct release_row *row = &d->row;
 
+    store_requirement(d);
     if (!row->number)
         return;
     struct stack_names names =

@@ -2,7 +2,8 @@
 #define KITH_CONTROL_SOURCES_H
 /*
  * What each release was made from: its Compose project (formats/compose/recording.h), sealed with the stack's key, its
- * images, and the stamps of its variables. A row of table `stack` has them, for as long as the release exists.
+ * images, the stamps of its variables, and whether it requires rehearsals. A row of table `stack` has them, for as long
+ * as the release exists.
  */
 #include "core/control/stacks/release_rows.h"
 #include "core/wire/gen/stack.h"

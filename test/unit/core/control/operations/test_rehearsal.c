@@ -1,3 +1,4 @@
+#include "core/control/commands/rehearsal_gate.h"
 #include "core/control/operations/operation_rows.h"
 #include "core/control/operations/rehearsal_spec.h"
 #include "core/control/stacks/stack_rows.h"
@@ -383,6 +384,37 @@ static void a_pass_counts_while_the_clone_is_being_removed(void **state)
     cluster_free(w);
 }
 
+static bool is_required(struct world *w)
+{
+    return rehearsal_gate_is_on(w->nodes[1].state, bytes_str("shop"), &w->kept);
+}
+
+static void the_requirement_changes_only_with_a_live_release(void **state)
+{
+    (void)state;
+    struct world *w = start_shop();
+
+    /* Removes it, and then adds it. Each succeeds at the second attempt. */
+    for (unsigned version = 2; version <= 5; version++) {
+        struct release *r = make_release(w, version);
+        bool adds = version >= 4, fails = version % 2 == 0;
+
+        r->deployment.requires_rehearsal = adds;
+        r->deployment.skip_rehearsal = true;
+        assert_true(deploy(w, r));
+        world_pass(w, KITH_SEC);
+        assert_int_equal(is_required(w), !adds);
+        run_migration(w, version, fails);
+        world_pass(w, KITH_MIN);
+        assert_int_equal(is_required(w), adds != fails);
+    }
+    assert_true(world_question(w, 0, WIRE_ROLL_BACK_RELEASE,
+                               &(struct roll_back_release){.stack = bytes_str("shop")}));
+    world_pass(w, KITH_MIN);
+    assert_true(runs(w, "shop-web", 3) && is_required(w));
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -395,6 +427,7 @@ int main(void)
         cmocka_unit_test(a_lost_host_is_named_beside_the_failure_that_it_causes),
         cmocka_unit_test(a_pass_counts_while_the_clone_is_being_removed),
         cmocka_unit_test(it_ends_and_is_removed_after_a_fault_at_any_step),
+        cmocka_unit_test(the_requirement_changes_only_with_a_live_release),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
