@@ -6,6 +6,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
+#include "core/control/services/references.h"
 #include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/start_order.h"
 #include "core/wire/ingress_names.h"
@@ -255,6 +256,110 @@ static struct ulid choose_during_handover(const struct decision *d)
                : s->row.spec;
 }
 
+static bool gives_up_any(const struct decision *d, const struct release_service *e)
+{
+    const struct state *state = d->catalog->state;
+    const struct service_spec *previous = version_spec(state, &e->id, &e->previous_version, d->mem);
+    struct decision other = {.target = version_spec(state, &e->id, &e->version, d->mem),
+                             .mem = d->mem};
+
+    return previous && other.target && hands_over(&other, previous, /* receiver= */ NULL);
+}
+
+/* Whether the service, or one that it refers to at any depth, gives up a route or a port itself. Waiting for it could
+ * then close a cycle. `seen` has an item for each service of the release. */
+static bool may_await_handover(const struct decision *d, const struct release_row *r,
+                               const struct release_service *e, bool *seen)
+{
+    if (!e || seen[e - r->services])
+        return false;
+    seen[e - r->services] = true;
+    if (release_service_is_changed(e) && gives_up_any(d, e))
+        return true;
+    const struct service_spec *spec = version_spec(d->catalog->state, &e->id, &e->version, d->mem);
+    struct reference ref;
+
+    for (uint32_t at = 0; spec && references_next(spec, &at, &ref);) {
+        if (may_await_handover(d, r, release_find_service(r, ref.name), seen))
+            return true;
+    }
+    return false;
+}
+
+static bool may_run_together(const struct service_spec *a, const struct service_spec *b)
+{
+    for (uint32_t k = 0; k < b->network.publish_n; k++) {
+        if (b->network.publish[k].local && has_port(a, &b->network.publish[k]))
+            return false;
+    }
+    return (a->network.mode != NETWORK_MODE_HOST || b->network.mode != NETWORK_MODE_HOST) &&
+           !containers_write_same_data(&a->container, &b->container);
+}
+
+/* Whether the release is still bringing up this service. Its rows may be on their way. */
+static bool is_starting(const struct decision *d, const struct release_service *e)
+{
+    const struct catalog *c = d->catalog;
+    const struct service *s = catalog_find_current(c, e->name);
+
+    if (!s || !service_has_spec(s))
+        return true;
+    struct ulid applied = service_applied_version(s);
+
+    if (!ulid_equal(&s->row.spec, &e->version))
+        return ulid_equal(&applied, &e->version) || ulid_equal(&s->row.spec, &e->previous_version);
+    if (!service_is_active(c, s) || !e->count)
+        return false;
+    return transition_list_versions(c, s, &s->row.spec, target_spec(c, s), d->mem).items->health !=
+               VERSION_HEALTHY ||
+           (!start_order_has_begun(c, s, &s->row.spec, /* self= */ NULL) &&
+            start_order_awaits_migration(c, s));
+}
+
+static bool awaits_receiver(const struct decision *d, const struct release_row *r,
+                            const struct service_spec *previous)
+{
+    for (const struct release_service *e = r->services; e < r->services + r->services_n; e++) {
+        if (e->role != RELEASE_ROLE_DEPLOYED || !release_service_is_changed(e))
+            continue;
+        const struct service_spec *next =
+            version_spec(d->catalog->state, &e->id, &e->version, d->mem);
+
+        if (hands_over(d, previous, next) && (!next || may_run_together(previous, next)) &&
+            (release_is_withdrawn(r) || is_starting(d, e)) &&
+            !may_await_handover(d, r, e, arena_array(d->mem, r->services_n, sizeof(bool))))
+            return true;
+    }
+    return false;
+}
+
+/* A new process cannot serve a route or a port that its version has given up. So the service keeps the version that
+ * runs, until the receiver is healthy. Returns false if it need not wait. */
+static bool find_version_before_handover(const struct decision *d, struct ulid *ret)
+{
+    const struct state *state = d->catalog->state;
+    const struct service *s = d->service;
+
+    if (!d->is_pending || s->is_job)
+        return false;
+    *ret = start_order_find_last_run(state, s, s->row.spec);
+    const struct service_spec *previous =
+        ulid_equal(ret, &s->row.spec) ? NULL : version_spec(state, &s->id, ret, d->mem);
+
+    if (!previous || spec_same_process(previous, d->target) ||
+        !hands_over(d, previous, /* receiver= */ NULL))
+        return false;
+    const struct release_row *r = release_read_newest(state, d->target->stack.name, d->mem);
+    const struct release_service *e = release_find_service(r, s->row.name);
+    const struct spec_row *row = version_read(state, &s->id, &s->row.spec, d->mem);
+
+    if (!r || !row || row->awaited_release > r->order) /* the release's row is on its way */
+        return true;
+    return e && ulid_equal(&e->version, &s->row.spec) && !e->was_stopped &&
+           (r->stage == RELEASE_STAGE_ROLLING || (release_is_withdrawn(r) && r->fallback)) &&
+           awaits_receiver(d, r, previous);
+}
+
 /* ---- the serving version ---- */
 
 /* Among equally healthy versions the startable one wins, and then the newest. */
@@ -316,9 +421,12 @@ static bool decide_transition(const struct decision *d, struct transition *ret)
     const struct service *s = d->service;
     bool awaits_migration = d->may_wait && !name_refs_is_migration(d->catalog, s) &&
                             start_order_awaits_migration(d->catalog, s);
+    struct ulid kept;
+    bool awaits_handover = find_version_before_handover(d, &kept);
 
     *ret =
-        (struct transition){.startable = resolve_version(d, choose_startable(d, awaits_migration))};
+        (struct transition){.startable = resolve_version(
+                                d, awaits_handover ? kept : choose_startable(d, awaits_migration))};
     bool waits = !ulid_equal(&ret->startable.id, &s->row.spec);
     const struct service_spec *startable =
         waits ? spec_cache_decode(ret->startable.content, d->mem) : d->target;
@@ -330,7 +438,7 @@ static bool decide_transition(const struct decision *d, struct transition *ret)
     ret->serving = resolve_version(d, PLANTED(PLANT_TARGET_SERVES) ? s->row.spec : version);
     ret->is_new = serving->health == VERSION_DOWN &&
                   ((d->is_pending && !waits && !is_in_live_release(d)) || was_withdrawn(d));
-    ret->held = awaits_migration &&
+    ret->held = (awaits_migration || awaits_handover) &&
                 (waits ? d->is_pending || !spec_same_process(startable, d->target) : ret->is_new);
     if (ret->held)
         ret->count = waits ? choose_held_count(d, startable) : s->count;
@@ -357,8 +465,8 @@ static bool advance_service(struct catalog *c, struct service *s, struct arena *
         struct transition next;
 
         changed = catalog_set_transition(c, s, decide_transition(&d, &next) ? &next : NULL);
-        /* No row of this service shows when its dependencies are met. */
-        keeps_polling = d.may_wait && service_is_active(c, s) &&
+        /* No row of this service shows when its dependencies are met, or when a receiver is healthy. */
+        keeps_polling = (d.may_wait || service_is_held(s)) && service_is_active(c, s) &&
                         (s->transition || d.is_pending || service_desired_count(c, s));
     }
     s->unsettled = keeps_polling || s->transition || has_other_version(s);

@@ -4,7 +4,8 @@
  * Decides the startable and the serving version of each service (catalog/transition.h). Both follow from replicated
  * rows alone, so all hosts agree, and a restarted daemon finds them again.
  *
- *   startable   the target, once its depends_on are met; until then the version that has run last
+ *   startable   the target, once its depends_on are met and the services that take over its routes or ports are
+ *               healthy; until then the version that has run last
  *   serving     the startable version, unless another one has healthier instances, or still has a route or a port
  *               that an unfinished release moves to another service
  *

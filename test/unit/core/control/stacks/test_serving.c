@@ -535,6 +535,47 @@ static void a_partial_deploy_does_not_adopt_the_retention_of_a_failed_release(vo
     cluster_free(w);
 }
 
+static void a_service_that_gives_up_a_route_restarts_after_the_next_one_works(void **state)
+{
+    (void)state;
+    for (int fails = 0; fails <= 1; fails++) {
+        struct world *w = start(SITE V1 "count: 1", SITE V1 "ingress: [" ADMIN ", a.example]");
+        size_t mark = world_log_end(w);
+
+        world_trait(w, "app-web", TRAIT_SICK);
+        deploy(w, 2, SITE V2 SLOW_START "ingress: " ADMIN, SITE V2 "ingress: a.example");
+        end_processes(w, "app-migrate", 0);
+        world_restart(w, 0);
+        world_pass(w, KITH_MIN);
+        assert_true(has_password(w, "app-api"));
+        if (fails)
+            world_until(w, app_stage(w) == RELEASE_STAGE_FAILED, KITH_HOUR);
+        world_trait(w, "app-web", 0);
+        for (unsigned k = 0; k < 300; k++, world_pass(w, 200 * KITH_MS))
+            assert_true(has_password(w, "app-api") ||
+                        (has_password(w, "app-web") && world_healthy(w, 0, "app-web")));
+        assert_int_equal(app_stage(w), fails ? RELEASE_STAGE_FAILED : RELEASE_STAGE_LIVE);
+        assert_int_equal(has_password(w, "app-api"), fails);
+        assert_int_equal(!world_logged(w, "start app-api", mark), fails);
+        cluster_free(w);
+    }
+}
+
+static void a_handover_makes_no_services_wait_for_each_other(void **state)
+{
+    (void)state;
+    struct world *w = start(SITE V1 "ingress: a.example", SITE V1 "ingress: b.example");
+
+    deploy(w, 2, SITE V2 "ingress: b.example", SITE V2 "ingress: a.example");
+    end_processes(w, "app-migrate", 0);
+    world_until(w, app_stage(w) == RELEASE_STAGE_LIVE, KITH_MIN);
+    deploy(w, 3, SITE V1 "count: 1",
+           SITE V1 "depends_on: [app-web], ingress: [a.example, b.example]");
+    end_processes(w, "app-migrate", 0);
+    world_until(w, app_stage(w) == RELEASE_STAGE_LIVE, KITH_MIN);
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -559,6 +600,8 @@ int main(void)
         cmocka_unit_test(a_retention_that_a_command_states_applies_at_once),
         cmocka_unit_test(a_rollback_to_a_partial_deploy_does_not_adopt_a_failed_retention),
         cmocka_unit_test(a_partial_deploy_does_not_adopt_the_retention_of_a_failed_release),
+        cmocka_unit_test(a_service_that_gives_up_a_route_restarts_after_the_next_one_works),
+        cmocka_unit_test(a_handover_makes_no_services_wait_for_each_other),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
