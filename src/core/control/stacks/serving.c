@@ -12,7 +12,41 @@
 #include "core/wire/ingress_names.h"
 #include "lib/base/plant.h"
 
+/* A release row lists all services of its stack, so one pass decodes it once for all of them. */
+struct stack_releases {
+    struct bytes stack;
+    const struct release_row *newest, *live; /* may be NULL */
+    struct stack_releases *next;
+};
+
+struct pass {
+    struct catalog *catalog;
+    struct stack_releases *stacks;
+    struct arena mem, service_mem;
+};
+
+static const struct stack_releases *read_stack(struct pass *p, struct bytes stack)
+{
+    const struct state *state = p->catalog->state;
+    struct stack_releases *all = p->stacks;
+
+    while (all && !bytes_equal(all->stack, stack))
+        all = all->next;
+    if (all)
+        return all;
+    all = arena_alloc(&p->mem, sizeof(*all));
+    *all = (struct stack_releases){.stack = arena_bytes(&p->mem, stack),
+                                   .newest = release_read_newest(state, stack, &p->mem),
+                                   .next = p->stacks};
+    all->live = all->newest && all->newest->stage != RELEASE_STAGE_LIVE
+                    ? release_read_live(state, stack, &p->mem)
+                    : all->newest;
+    p->stacks = all;
+    return all;
+}
+
 struct decision {
+    struct pass *pass;
     const struct catalog *catalog;
     const struct service *service;
     const struct service_spec *target;
@@ -21,6 +55,30 @@ struct decision {
     bool may_wait;                  /* the target has depends_on, and has not started */
     struct arena *mem;
 };
+
+static const struct release_row *newest_release(const struct decision *d)
+{
+    return read_stack(d->pass, d->target->stack.name)->newest;
+}
+
+/* Like release_read(). */
+static const struct release_row *find_release(const struct decision *d, const struct ulid *command)
+{
+    const struct stack_releases *all = read_stack(d->pass, d->target->stack.name);
+
+    if (all->newest && ulid_equal(&all->newest->id, command))
+        return all->newest;
+    if (all->live && ulid_equal(&all->live->id, command))
+        return all->live;
+    return release_read(d->catalog->state, all->stack, command, d->mem);
+}
+
+static bool has_target(const struct release_row *r, const struct service *s)
+{
+    const struct release_service *e = release_find_service(r, s->row.name);
+
+    return e && e->role == RELEASE_ROLE_DEPLOYED && ulid_equal(&e->version, &s->row.spec);
+}
 
 /* This does not need the row of the version's own release, which may arrive later. */
 static bool awaits_release(const struct decision *d, const struct ulid *version)
@@ -35,7 +93,7 @@ static const struct release_service *find_entry_of(const struct decision *d,
                                                    const struct ulid *version)
 {
     const struct state *state = d->catalog->state;
-    const struct release_row *r = release_read_newest(state, d->target->stack.name, d->mem);
+    const struct release_row *r = newest_release(d);
     const struct release_service *e = release_find_service(r, d->service->row.name);
     struct ulid key[2] = {d->service->id, *version};
     struct row row;
@@ -67,15 +125,15 @@ static bool follows_releases(const struct decision *d)
            members_feature_level(d->catalog->members) >= FEATURE_SERVING;
 }
 
-static struct decision begin_decision(const struct catalog *c, const struct service *s,
-                                      struct arena *mem)
+static struct decision begin_decision(struct pass *p, const struct service *s)
 {
-    struct decision d = {c, s, target_spec(c, s), .mem = mem};
+    const struct catalog *c = p->catalog;
+    struct decision d = {p, c, s, target_spec(c, s), .mem = &p->service_mem};
 
     if (s->has_verdict)
         return d;
     if (follows_releases(&d))
-        d.live = release_read_live(c->state, d.target->stack.name, mem);
+        d.live = read_stack(p, d.target->stack.name)->live;
     d.is_pending = is_pending(&d, &s->row.spec);
     d.may_wait =
         d.target->depends_on_n && !start_order_has_begun(c, s, &s->row.spec, /* self= */ NULL);
@@ -124,7 +182,8 @@ static struct ulid choose_startable(const struct decision *d, bool awaits_migrat
 {
     struct ulid version;
 
-    if (!d->may_wait || (d->target->scale.max && serving_is_released(d->catalog, d->service)))
+    if (!d->may_wait || (d->target->scale.max &&
+                         has_target(read_stack(d->pass, d->target->stack.name)->live, d->service)))
         return d->service->row.spec;
     if (awaits_migration && d->is_pending && find_on_demand_version(d, &version))
         return version;
@@ -155,8 +214,7 @@ static struct service_count choose_held_count(const struct decision *d,
     if (!d->is_pending || !state_get_into(state, TABLE_ID_COUNT, ulid_bytes(&s->id), &row) ||
         count_row_decode(&count, row.value, d->mem, &err))
         return s->count;
-    const struct release_row *author =
-        release_read(state, d->target->stack.name, &count.command, d->mem);
+    const struct release_row *author = find_release(d, &count.command);
     struct ulid deploy = version_command(state, &s->id, &s->row.spec);
 
     if (author ? !release_is_open(author) : !ulid_equal(&count.command, &deploy))
@@ -232,8 +290,7 @@ static struct ulid choose_during_handover(const struct decision *d)
 {
     const struct state *state = d->catalog->state;
     const struct service *s = d->service;
-    const struct release_row *r =
-        follows_releases(d) ? release_read_newest(state, d->target->stack.name, d->mem) : NULL;
+    const struct release_row *r = follows_releases(d) ? newest_release(d) : NULL;
     const struct spec_row *row = r ? version_read(state, &s->id, &s->row.spec, d->mem) : NULL;
 
     if (!row)
@@ -349,7 +406,7 @@ static bool find_version_before_handover(const struct decision *d, struct ulid *
     if (!previous || spec_same_process(previous, d->target) ||
         !hands_over(d, previous, /* receiver= */ NULL))
         return false;
-    const struct release_row *r = release_read_newest(state, d->target->stack.name, d->mem);
+    const struct release_row *r = newest_release(d);
     const struct release_service *e = release_find_service(r, s->row.name);
     const struct spec_row *row = version_read(state, &s->id, &s->row.spec, d->mem);
 
@@ -405,8 +462,7 @@ static bool was_withdrawn(const struct decision *d)
     if (s->row.desired != DESIRED_STOPPED || !d->target->stack.name.len || s->replicated ||
         s->row.migrates_for)
         return false;
-    const struct release_row *r =
-        release_read(state, d->target->stack.name, &s->row.command, d->mem);
+    const struct release_row *r = find_release(d, &s->row.command);
     const struct release_service *e = release_find_service(r, s->row.name);
     struct ulid author = version_command(state, &s->id, &s->row.spec);
 
@@ -456,12 +512,13 @@ static bool has_other_version(const struct service *s)
     return false;
 }
 
-static bool advance_service(struct catalog *c, struct service *s, struct arena *mem)
+static bool advance_service(struct pass *p, struct service *s)
 {
+    struct catalog *c = p->catalog;
     bool changed = false, keeps_polling = false;
 
     if (service_has_spec(s)) {
-        struct decision d = begin_decision(c, s, mem);
+        struct decision d = begin_decision(p, s);
         struct transition next;
 
         changed = catalog_set_transition(c, s, decide_transition(&d, &next) ? &next : NULL);
@@ -478,16 +535,17 @@ static bool advance_service(struct catalog *c, struct service *s, struct arena *
 
 bool serving_advance(struct catalog *c, bool poll)
 {
-    struct arena mem = {0};
+    struct pass p = {.catalog = c};
     bool changed = false;
 
     for (struct service *s = catalog_next_to_advance(c, &(struct ulid){0}); s;
          s = catalog_next_to_advance(c, &s->id)) {
         if (poll || s->advance_due)
-            changed |= advance_service(c, s, &mem);
-        arena_reset(&mem);
+            changed |= advance_service(&p, s);
+        arena_reset(&p.service_mem);
     }
-    arena_deinit(&mem);
+    arena_deinit(&p.service_mem);
+    arena_deinit(&p.mem);
     return changed;
 }
 
@@ -496,10 +554,8 @@ bool serving_is_released(const struct catalog *c, const struct service *s)
     if (!service_has_spec(s))
         return false;
     struct arena mem = {0};
-    const struct release_service *e = release_find_service(
-        release_read_live(c->state, target_spec(c, s)->stack.name, &mem), s->row.name);
     bool is_released =
-        e && e->role == RELEASE_ROLE_DEPLOYED && ulid_equal(&e->version, &s->row.spec);
+        has_target(release_read_live(c->state, target_spec(c, s)->stack.name, &mem), s);
 
     arena_deinit(&mem);
     return is_released;

@@ -128,7 +128,11 @@ unit_modules = [
     'storage/volumes',
     'telemetry/telemetry_agent',
 ]
-unit_wraps = {'removal': ['table_next'], 'file_watch': ['file_watch_tick', 'sim_data_dirs_on_start']}
+unit_wraps = {
+    'removal': ['table_next'],
+    'file_watch': ['file_watch_tick', 'sim_data_dirs_on_start'],
+    'serving': ['release_row_decode'],
+}
 unit_deps = [kith_sim_dep, kith_daemon_dep]
 unit_sources = files(
     'backup_model.c',

@@ -576,6 +576,42 @@ static void a_handover_makes_no_services_wait_for_each_other(void **state)
     cluster_free(w);
 }
 
+static unsigned releases_decoded;
+
+__typeof__(release_row_decode) __real_release_row_decode, __wrap_release_row_decode;
+
+int __wrap_release_row_decode(struct release_row *ret, struct bytes in, struct arena *mem,
+                              struct wire_error *err)
+{
+    releases_decoded++;
+    return __real_release_row_decode(ret, in, mem, err);
+}
+
+static void waiting_services_share_the_decoded_releases(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"a", "b", "c", "d", "e"};
+    struct world *w = app_cluster_new(3);
+    struct catalog *c = &w->nodes->control->context.catalog;
+
+    for (unsigned version = 1; version <= 2; version++) {
+        struct app app = app_with_migration(w, version);
+
+        for (unsigned k = 0; k < 5; k++)
+            app_add(w, &app, names[k],
+                    version == 1 ? SITE AWAITS V1 "count: 1" : SITE AWAITS V2 "count: 2");
+        assert_null(app_deploy(w, &app));
+        if (version == 1)
+            app_end_migration(w, 0);
+    }
+    world_pass(w, APP_SETTLE);
+    assert_int_equal(c->advance_queue.count, 5);
+    releases_decoded = 0;
+    assert_false(serving_advance(c, /* poll= */ true));
+    assert_in_range(releases_decoded, 1, 2);
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -602,6 +638,7 @@ int main(void)
         cmocka_unit_test(a_partial_deploy_does_not_adopt_the_retention_of_a_failed_release),
         cmocka_unit_test(a_service_that_gives_up_a_route_restarts_after_the_next_one_works),
         cmocka_unit_test(a_handover_makes_no_services_wait_for_each_other),
+        cmocka_unit_test(waiting_services_share_the_decoded_releases),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
