@@ -1,17 +1,24 @@
 """Steps that save, restore and clone data."""
+import json
 import re
+import signal
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from typing import Any
 
-from convergence import await_service, persists
+from convergence import await_service, demand, persists
 from deploying import deploy, deploy_bad_release, differences, has_releases, push_and_deploy
 from lab import wait
 from project import STACK, STORES, Checkout, Project
+from steps.faults import begin_incident, repair, settle, start, stop
 from steps.kinds import step
 from watchers import post, write_numbers
-from world import NotApplicable, Outcome, World, now, require
+from world import TIMEOUT_S, NotApplicable, Outcome, World, now, require
 
 ORDERS = f"{STACK}_orders"
 CLONE_PORT = 9080
+TAKEOVER_S = 15
 
 
 def replace_data(world: World, store: str, saved: float, command: str, *words: str, may_fail: bool = False) -> Outcome:
@@ -97,9 +104,32 @@ def await_operations(world: World) -> str:
         for op in (world.query("operations") or [])[-1:] if op["state"] != "succeeded"), 180)
 
 
-@step("data", needs=("backups on",), changes_stack=True, may_overlap=False, quiet=True)
-def restore_stack(world: World) -> None:
-    """The client is gone before the first service is restored, and the cluster restores them all."""
+def kill_coordinator(world: World, kind: str, command: Callable[[], Outcome]) -> None:
+    """Kills the daemon that has received the command, as soon as it lists the operation. That has to succeed all the same."""
+    def find_operation() -> dict[str, Any]:
+        return next((op for op in world.query("operations") or [] if op["id"] not in earlier and op["kind"] == kind), {})
+
+    earlier, server = {op["id"] for op in world.query("operations") or []}, world.entry()
+    begin_incident(world, "kill-daemon", [server])
+    world.disturb()  # the command overlaps with the fault
+    with ThreadPoolExecutor() as pool:
+        client = pool.submit(command)
+        wait(lambda: client.done() or find_operation(), TIMEOUT_S, 0.05)
+        if not (operation := find_operation()):
+            demand(world, "failed", kind, f"it has not begun: {client.result().output}")
+        server.faults.add("kill-daemon")
+        stop(world, server, signal.SIGKILL)
+        world.log(f"killed the daemon of {server.name}, whose {kind} was {operation['state']}")
+        # Another host takes over, but it cannot finish without this one if that has any of the data.
+        wait(lambda: find_operation().get("state") in ("succeeded", "failed"), TAKEOVER_S, 1)
+        start(world, [server])
+    demand(world, "no-recovery", kind, persists(lambda: " ".join(
+        f"it is {op.get('state')}: {op.get('error') or op.get('waiting_for')}"
+        for op in [find_operation()] if op.get("state") != "succeeded"), 180))
+
+
+def prepare_restore(world: World) -> Callable[[], str]:
+    """Backs up the stack, and waits for later writes. Returns a function that names the stores that still have those."""
     require(world.project.backups and world.project.protects("worker") and world.in_effect)
     require(not world.recovering and not world.emptied and world.query("operations") is not None)
     requested = now()
@@ -108,10 +138,27 @@ def restore_stack(world: World) -> None:
     require(bool(wait(lambda: all(world.ledgers[store].total > total + 1 for store, total in totals.items()), 30)))
     newest = {store: max(ledger.acknowledged) for store, ledger in world.ledgers.items()}
     world.permit_loss(written_since=requested)
+    return lambda: " ".join(
+        f"newer {store} are still there" for store, number in newest.items() if number in world.ledgers[store].acknowledged)
+
+
+@step("data", needs=("backups on",), changes_stack=True, may_overlap=False, quiet=True)
+def restore_stack(world: World) -> None:
+    """The client is gone before the first service is restored, and the cluster restores them all."""
+    unrestored = prepare_restore(world)
     outcome = world.kith("restore", "-p", STACK, "--all", "--detach")
     error = await_operations(world)
-    world.expect_effect("restore", outcome, within_s=60, missing=lambda: error or " ".join(
-        f"newer {store} are still there" for store, number in newest.items() if number in world.ledgers[store].acknowledged))
+    world.expect_effect("restore", outcome, lambda: error or unrestored(), 60)
+
+
+@step("data", needs=("backups on",), changes_stack=True, may_overlap=False, quiet=True)
+def interrupted_restore(world: World) -> None:
+    require(not world.upgrades)
+    settle(world, "interrupted-restore")
+    unrestored = prepare_restore(world)
+    kill_coordinator(world, "restore", lambda: world.kith("restore", "-p", STACK, "--all", "--detach"))
+    demand(world, "no-effect", "restore", persists(unrestored))
+    repair(world)
 
 
 @step("data", needs=("backups on",), may_overlap=False, quiet=True)
@@ -180,6 +227,40 @@ def rehearse(world: World, migration: str) -> None:
     world.expect_effect("rehearse", outcome, lambda: differences(world, world.project))
 
 
+def list_rehearsal_leftovers(world: World) -> str:
+    return " ".join(row["name"] for noun in ("services", "volumes") for row in world.query(noun) or [] if "--rehearsal-" in row["name"])
+
+
+@step("data", ("privileged", "host-path"), needs=("copies automatic",), changes_stack=True, may_overlap=False, quiet=True)
+def refused_rehearsal(world: World, obstacle: str) -> None:
+    """A release that cannot be isolated is refused with the reason, and nothing of it runs."""
+    require(can_rehearse(world))
+    number = next(world.numbers)
+    path, override = world.directory / f"shared{number}", world.directory / f"override{number}.json"
+    path.mkdir()
+    keys, reason = ({"privileged": True}, "privileged") if obstacle == "privileged" else ({"volumes": [f"{path}:/shared"]}, str(path))
+    override.write_text(json.dumps({"services": {"web": keys}}))
+    project = replace(world.project, migration=f"good-{number}", release=number)
+    outcome = push_and_deploy(world, world.checkout, project, "-f", str(override), "--rehearse", may_fail=True)
+    if outcome.ok or (outcome.undisturbed and reason not in outcome.output.rpartition("kith: ")[2]):
+        world.violate("no-effect", "rehearse", f"it was not refused for {reason}: {outcome.output}")
+    if any(c.variables.get("APP_MIGRATION") == project.migration for c in list(world.processes.seen.values())):
+        world.violate("no-effect", "rehearse", "it has run the migration of a refused rehearsal")
+    demand(world, "leftover", "rehearse", persists(lambda: list_rehearsal_leftovers(world)))
+
+
+@step("data", needs=("copies automatic",), changes_stack=True, may_overlap=False, quiet=True)
+def interrupted_rehearsal(world: World) -> None:
+    require(not world.upgrades)
+    settle(world, "interrupted-rehearsal")
+    require(can_rehearse(world))
+    number = next(world.numbers)
+    project = replace(world.project, migration=f"good-{number}", release=number)
+    kill_coordinator(world, "rehearsal", lambda: push_and_deploy(world, world.checkout, project, "--rehearse", kill_after_s=TIMEOUT_S))
+    demand(world, "leftover", "rehearse", persists(lambda: list_rehearsal_leftovers(world)))
+    repair(world)
+
+
 @step("data", needs=("copies automatic",), changes_stack=True, may_overlap=False, quiet=True)
 def require_rehearsal(world: World) -> None:
     """A failing migration never runs in production. The last deploy gives the requirement up without a rehearsal."""
@@ -199,8 +280,7 @@ def require_rehearsal(world: World) -> None:
     world.project, world.previous = replace(world.project, rehearsed=False), None
 
 
-@step("data", needs=("copies automatic",), changes_stack=True, quiet=True)
-def clone(world: World) -> None:
+def try_clone(world: World, interrupted: bool) -> None:
     """Clones the stack, writes to the clone, and removes it."""
     require(world.project.copies != "off" and not world.recovering and world.in_effect)
     require(world.project.protects("worker"))  # Kith refuses to clone a volume without snapshots
@@ -218,7 +298,30 @@ def clone(world: World) -> None:
             return str(error)
         return "a write to the clone has reached its source" if shared else f"the clone lacks {len(lacking)} orders" * bool(lacking)
 
-    world.expect_effect("clone", push_and_deploy(world, checkout, project, "--clone-from", STACK), missing)
+    def deploy_clone(kill_after_s: float = 0) -> Outcome:
+        return push_and_deploy(world, checkout, project, "--clone-from", STACK, kill_after_s=kill_after_s)
+
+    if interrupted:
+        kill_coordinator(world, "clone", lambda: deploy_clone(TIMEOUT_S))
+        if not any(row["name"].startswith(f"{name}-") for row in world.query("services") or []):
+            repeated = deploy_clone()  # the remedy for a client that has not sent the project
+            demand(world, "remedy", "clone", repeated.output * (not repeated.ok))
+        demand(world, "no-effect", "clone", persists(missing))
+    else:
+        world.expect_effect("clone", deploy_clone(), missing)
     world.kith("down", name, "--volumes")
     for image in checkout.write(project):
         world.kith("push", "--untag", image, "-p", name)
+
+
+@step("data", needs=("copies automatic",), changes_stack=True, quiet=True)
+def clone(world: World) -> None:
+    try_clone(world, interrupted=False)
+
+
+@step("data", needs=("copies automatic",), changes_stack=True, quiet=True)
+def interrupted_clone(world: World) -> None:
+    require(not world.upgrades)
+    settle(world, "interrupted-clone")
+    try_clone(world, interrupted=True)
+    repair(world)
