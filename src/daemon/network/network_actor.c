@@ -185,6 +185,16 @@ static struct tunnel_mtu update_paths(struct network_actor *a, const struct netw
     return (struct tunnel_mtu){.link = a->mtu, .route = path_check_mtu(&a->paths)};
 }
 
+/* All hosts probe at the same multiples of the wall clock, so that a tunnel wakes once in a round, and not once for each
+ * peer. Only the first round, or one after a step of the clock, is up to half an interval shorter or longer. */
+static kith_time schedule_probe_round(void)
+{
+    kith_time half_us = PATH_CHECK_INTERVAL / 2;
+
+    return clock_now_us() + PATH_CHECK_INTERVAL + half_us -
+           (clock_wall_us() + half_us) % PATH_CHECK_INTERVAL;
+}
+
 /* A failure does not keep containers from starting. It is retried only at the next full check, because each attempt
  * causes link events. */
 static void set_up_prober(struct network_actor *a, const struct network_plan *plan)
@@ -198,7 +208,7 @@ static void set_up_prober(struct network_actor *a, const struct network_plan *pl
     if (!plan->peers_n || a->prober_error)
         stop_probing(a);
     else if (a->prober.block && a->probe_at_us == KITH_NEVER)
-        a->probe_at_us = clock_now_us() + PATH_CHECK_INTERVAL;
+        a->probe_at_us = schedule_probe_round();
 }
 
 static void set_up_network(struct network_actor *a, struct network_plan plan,
@@ -297,7 +307,7 @@ static void run_probe_round(struct network_actor *a)
         log_line(LOG_INFO_, "the MTU towards other hosts' containers is now %u",
                  path_check_mtu(&a->paths));
     path_prober_send_round(&a->prober, &a->paths);
-    a->probe_at_us = clock_now_us() + PATH_CHECK_INTERVAL;
+    a->probe_at_us = schedule_probe_round();
 }
 
 static void report_loads(struct network_actor *a, const struct port_loads *loads)
