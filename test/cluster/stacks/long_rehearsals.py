@@ -50,6 +50,9 @@ class Lab(CopyCluster):
         super().__init__(3, net=hosts.net, disks={1: ("4G", "ext4")})
         self.outside = "/run/netns/" + hosts.name(4)
         self.file = pathlib.Path(self.directory, "compose.yaml")
+        self.meminfo = pathlib.Path(self.directory, "meminfo")
+        self.meminfo.write_text(pathlib.Path("/proc/meminfo").read_text())
+        sh("mount", "--bind", str(self.meminfo), "/proc/meminfo")  # in this test's mount namespace, before kithd opens it
         packages, self.programs = PACKAGES["postgres"]
         self.postgres = shutil.copytree(fetched(packages, self.programs).removesuffix(self.programs), self.directory + "/postgres",
                                         symlinks=True, ignore=shutil.ignore_patterns("*.deb", "bitcode"))
@@ -280,10 +283,10 @@ def it_ends_before_production_runs_short(lab):
     wait("the migration", lab.is_migrating, PATIENCE_S, 0.3)
     expect("its OOM score", {pathlib.Path(f"/proc/{i['pid']}/oom_score_adj").read_text() for i in lab.scratch("instances") if i["pid"]},
            {"1000\n"})
-    pathlib.Path(lab.directory, "meminfo").write_text("MemTotal: 1000000 kB\nMemAvailable: 100000 kB\n")
-    sh("mount", "--bind", lab.directory + "/meminfo", "/proc/meminfo")  # in this test's mount namespace
+    plenty = lab.meminfo.read_text()
+    lab.meminfo.write_text("MemTotal: 1000000 kB\nMemAvailable: 100000 kB\n")
     has(await_exit(client, 1), "short of memory")
-    sh("umount", "--lazy", "/proc/meminfo")
+    lab.meminfo.write_text(plenty)
     lab.await_removal()
     expect("production's process", [i["pid"] for i in lab.peers[0].ask("instances", "notes-app")], pids)
 
