@@ -245,7 +245,7 @@ static json_t *version_digest(const void *item)
 static const struct column version_items[] = {
     {.name = "id", .title = "VERSION", .field = "id"},
     {.name = "at", .title = "APPLIED", .field = "at_ms", .as = COLUMN_TIME},
-    {.name = "runs", .title = "RUNS", .field = "runs"},
+    {.name = "runs", .title = "TARGET", .field = "runs"},
     {.name = "state", .title = "STATE", .field = "state"},
     {.name = "image", .title = "IMAGE", .field = "image"},
     {.name = "digest", .field = "digest"},

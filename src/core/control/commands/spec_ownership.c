@@ -237,11 +237,12 @@ bool spec_ownership_validate(const struct catalog *c, const struct apply *reques
         if (!conflicting.len)
             continue;
         err->service = all[k].spec->name;
-        buf_printf(&err->text,
-                   "the ingress " BYTES_FMT BYTES_FMT " belongs to the service " BYTES_FMT
-                   ": choose another name or path, or remove it from that service in the same file",
-                   BYTES_ARG(route.name), BYTES_ARG(route.path.len ? route.path : bytes_str("/")),
-                   BYTES_ARG(conflicting));
+        buf_printf(
+            &err->text,
+            "the ingress " BYTES_FMT BYTES_FMT " belongs to the service " BYTES_FMT
+            ": choose another name or path, or remove it from that service in the same deploy",
+            BYTES_ARG(route.name), BYTES_ARG(route.path.len ? route.path : bytes_str("/")),
+            BYTES_ARG(conflicting));
     }
     arena_deinit(&mem);
     return !conflicting.len;
