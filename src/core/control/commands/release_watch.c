@@ -36,7 +36,7 @@ struct pass {
     struct release_row *release;
     kith_time created_us; /* on this host's monotonic clock */
     kith_time deadline_us;
-    bool monitors; /* the release is live, and a crash loop could still fail it */
+    bool monitors; /* a crash loop could still fail the release, or roll a service back */
 };
 
 static struct pass begin_pass(struct control *c, struct turn *t, struct release_row *r)
@@ -274,30 +274,87 @@ static bool is_done(struct pass *p, const struct release_service *e, const struc
     return assessment_is_rolled_out(&a) || is_unrelated_outage(p, e, &a);
 }
 
-/* A program may pass its checks before each crash. The release is to blame if it has changed the process, the crashes
- * come within the service's `rollback`, and nothing else explains them. */
-static void monitor_live_service(struct pass *p, const struct release_service *e,
-                                 const struct service *s)
+/* Whether the service's `rollback` time since then is still running. */
+static bool is_monitored(struct pass *p, const struct service_spec *spec, kith_time since_wall_us)
+{
+    const struct turn *t = p->cmd.turn;
+
+    if (!spec ||
+        is_due(p, t->now_us + (since_wall_us - t->wall_us) + version_check_timeout_us(spec)))
+        return false;
+    p->monitors = true;
+    return true;
+}
+
+/* A program may pass its checks before each crash. The live release `r` is to blame if it has changed the process, the
+ * crashes come within the service's `rollback`, and nothing else explains them. */
+static bool has_caused_crashes(struct pass *p, const struct release_row *r,
+                               const struct release_service *e, const struct service *s)
 {
     const struct turn *t = p->cmd.turn;
     const struct service_spec *spec = target_spec(p->catalog, s);
-    kith_time live_us = p->release->ended_ms * KITH_MS;
+    kith_time live_us = r->ended_ms * KITH_MS;
 
-    if (!spec || is_due(p, t->now_us + (live_us - t->wall_us) + version_check_timeout_us(spec)))
-        return;
-    p->monitors = true;
-    if (!assessment_find_crashing(p->catalog, s, BLOCKER_CRASH_LOOP) || is_in_minority(p))
-        return;
+    if (!is_monitored(p, spec, live_us) ||
+        !assessment_find_crashing(p->catalog, s, BLOCKER_CRASH_LOOP) || is_in_minority(p))
+        return false;
     const struct service_spec *previous =
         version_spec(t->state, &e->id, &e->previous_version, &p->cmd.mem);
 
-    if ((previous && spec_same_process(previous, spec)) ||
-        version_check_had_outage(&p->cmd.control->scheduler, p->catalog, t, spec, live_us))
+    return !(previous && spec_same_process(previous, spec)) &&
+           !version_check_had_outage(&p->cmd.control->scheduler, p->catalog, t, spec, live_us);
+}
+
+static void monitor_live_service(struct pass *p, const struct release_service *e,
+                                 const struct service *s)
+{
+    if (!has_caused_crashes(p, p->release, e, s))
         return;
     struct assessment a = assess_service(p, s);
 
     if (a.phase == PROGRESS_PHASE_FAILED)
         fail_for_blocker(p, e, &a);
+}
+
+/* The crashes may come from an earlier release, which cannot be reverted without the later ones. So only this service
+ * goes back, as in any other automatic rollback. */
+static void monitor_unchanged_service(struct pass *p, const struct service *s)
+{
+    struct turn *t = p->cmd.turn;
+    const struct service_spec *spec = target_spec(p->catalog, s);
+    const struct instance *crashing =
+        is_monitored(p, spec, hlc_wall_us(p->release->hlc)) && spec->rollback_ms != UINT32_MAX
+            ? assessment_find_crashing(p->catalog, s, BLOCKER_CRASH_LOOP)
+            : NULL;
+    struct releases all =
+        crashing ? releases_read(t->state, p->release->stack, &p->cmd.mem) : (struct releases){0};
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        const struct release_row *r = &all.items[k];
+        const struct release_service *e = release_find_service(r, s->row.name);
+
+        if (r->stage != RELEASE_STAGE_LIVE || !e || !decides_outcome(e) ||
+            !ulid_equal(&e->version, &s->row.spec))
+            continue;
+        const struct service_spec *previous =
+            version_spec(t->state, &e->id, &e->previous_version, &p->cmd.mem);
+
+        if (previous && !release_is_downgrade(t->state, r, spec, previous) &&
+            has_caused_crashes(p, r, e, s))
+            version_check_roll_back(&p->cmd.control->context, t, s, crashing);
+        return;
+    }
+}
+
+static void monitor_unchanged_services(struct pass *p)
+{
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct release_service *e = &p->release->services[k];
+        const struct service *s = catalog_find_current(p->catalog, e->name);
+
+        if (s && !s->is_job && (!decides_outcome(e) || p->release->stage == RELEASE_STAGE_FAILED))
+            monitor_unchanged_service(p, s);
+    }
 }
 
 /* An update that has no verdict yet is left to its automatic rollback, or else to fail_if_stalled(). */
@@ -616,6 +673,8 @@ static kith_time advance_release(struct control *c, struct turn *t, struct relea
     struct pass p = begin_pass(c, t, r);
 
     decide_outcome(&p);
+    if (r->stage != RELEASE_STAGE_FAILING)
+        monitor_unchanged_services(&p);
     if (p.monitors)
         c->release_watch.monitor_at_us = t->now_us + MONITOR_INTERVAL;
     if (r->stage == RELEASE_STAGE_ROLLING)

@@ -79,8 +79,8 @@ bool version_check_put_verdict(struct context *c, struct turn *t, const struct s
     return !error;
 }
 
-static void roll_back_version(struct context *c, struct turn *t, const struct service *s,
-                              const struct instance *i)
+void version_check_roll_back(struct context *c, struct turn *t, const struct service *s,
+                             const struct instance *i)
 {
     struct arena mem = {0};
     const char *why = assessment_describe_instance(&c->catalog, i, &mem);
@@ -198,7 +198,7 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
     else if (good)
         (void)version_check_put_verdict(c, t, s, (struct version_row){.bad = false});
     else if (timer)
-        roll_back_version(c, t, s, p.unhealthy_new);
+        version_check_roll_back(c, t, s, p.unhealthy_new);
 }
 
 bool version_check_reject(struct context *c, struct turn *t, const struct service *s,

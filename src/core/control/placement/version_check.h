@@ -36,6 +36,7 @@
 #define ROLLBACK_TIMERS_MAX 1024u
 
 struct context;
+struct instance;
 struct scheduler;
 
 /* The rollback timer of a version that an instance runs without being healthy. */
@@ -59,6 +60,9 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
  * predecessor, or if its automatic rollback is off. */
 bool version_check_reject(struct context *c, struct turn *t, const struct service *s,
                           const char *why);
+/* Marks the current version bad, because of what has happened to that instance. */
+void version_check_roll_back(struct context *c, struct turn *t, const struct service *s,
+                             const struct instance *i);
 /* The specification's `rollback`, or the default if that is unset or off. */
 kith_time version_check_timeout_us(const struct service_spec *spec);
 /* Whether a host was lost or has returned, or a dependency was down, since that time of the wall clock. */

@@ -91,6 +91,55 @@ static void exit_repeatedly(struct world *w, unsigned times, int status)
     world_pass(w, 2 * KITH_SEC);
 }
 
+static void deploy_beside_app(struct world *w, struct service_spec spec, unsigned side_version,
+                              bool is_partial)
+{
+    struct service_spec specs[] = {shop_spec(w, "side", side_version, false), spec};
+    uint32_t n = is_partial ? 1 : 2;
+    struct deployment deployment = {.stack = bytes_str("shop"),
+                                    .bundles = arena_array(&w->kept, n, sizeof(struct bundle)),
+                                    .bundles_n = n};
+
+    ask(w, 0, WIRE_APPLY, &(struct apply){.specs = specs, .specs_n = n, .deployment = &deployment});
+    accepted(w, "");
+    world_pass(w, SOON);
+}
+
+static void a_later_release_does_not_prevent_the_rollback_of_a_crash_loop(void **state)
+{
+    (void)state;
+    for (int is_partial = 0; is_partial <= 1; is_partial++) {
+        struct world *w = world_new(3);
+
+        deploy_beside_app(w, app(w, 1, "good", true), 1, /* is_partial= */ false);
+        deploy_beside_app(w, app(w, 2, "good", true), 1, /* is_partial= */ false);
+        deploy_beside_app(w, app(w, 2, "good", true), 2, is_partial);
+        exit_repeatedly(w, 8, 62);
+        assert_false(runs(w, "shop-app", 1));
+        exit_repeatedly(w, 1, 62);
+        world_until(w, runs(w, "shop-app", 1) && !runs(w, "shop-app", 2), SOON);
+        world_pass(w, KITH_MIN);
+        expect_release(w, RELEASE_STAGE_LIVE, BLOCKER_NONE);
+        assert_true(runs(w, "shop-app", 1) && runs(w, "shop-side", 2));
+        assert_int_equal(first_service(w)->blocker, BLOCKER_ROLLED_BACK);
+        world_free(w);
+    }
+}
+
+static void a_later_release_does_not_get_a_database_downgraded(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    deploy_beside_app(w, database(w, 1, "good"), 1, /* is_partial= */ false);
+    deploy_beside_app(w, database(w, 2, "good"), 1, /* is_partial= */ false);
+    deploy_beside_app(w, database(w, 2, "good"), 2, /* is_partial= */ false);
+    exit_repeatedly(w, 9, 62);
+    world_until(w, runs(w, "shop-app", 2), KITH_MIN);
+    assert_false(runs(w, "shop-app", 1));
+    world_free(w);
+}
+
 static void crashes_fail_a_live_release_with_or_without_a_check(void **state)
 {
     (void)state;
@@ -395,6 +444,8 @@ static void changes_beyond_the_size_of_the_list_are_counted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_later_release_does_not_prevent_the_rollback_of_a_crash_loop),
+        cmocka_unit_test(a_later_release_does_not_get_a_database_downgraded),
         cmocka_unit_test(crashes_fail_a_live_release_with_or_without_a_check),
         cmocka_unit_test(later_crashes_alert_until_a_process_stays_up),
         cmocka_unit_test(a_service_is_not_healthy_between_its_crashes),
