@@ -344,6 +344,10 @@ bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
 
 /* ---- replication ---- */
 
+/* A deploy does not wait for the last one. With it, the only survivor of three hosts can start the services of a
+ * thawed volume, whose images it has too. */
+#define BACKGROUND_COPIES (BLOBS_COPIES + 1)
+
 static struct bytes digest_from_key(const struct row *row)
 {
     size_t node_len = sizeof(struct ulid);
@@ -383,7 +387,7 @@ static void replicate_blobs(struct blobs *b, struct context *c, struct turn *t)
             continue;
         struct blob_copies status = blobs_count_copies(c, t, digest);
 
-        if (status.durable && status.copies < status.wanted && is_next_holder(c, t, digest) &&
+        if (status.durable && status.copies < BACKGROUND_COPIES && is_next_holder(c, t, digest) &&
             !is_obsolete(&refs, digest))
             fetch_blob(b, c, t, digest, /* transient= */ false);
     }
