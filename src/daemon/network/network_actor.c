@@ -185,7 +185,7 @@ static struct tunnel_mtu update_paths(struct network_actor *a, const struct netw
     return (struct tunnel_mtu){.link = a->mtu, .route = path_check_mtu(&a->paths)};
 }
 
-/* All hosts probe at the same multiples of the wall clock, so that a tunnel wakes once in a round, and not once for each
+/* All hosts probe at the same multiples of the wall clock, so that a tunnel wakes once in a round, not once for each
  * peer. Only the first round, or one after a step of the clock, is up to half an interval shorter or longer. */
 static kith_time schedule_probe_round(void)
 {

@@ -317,7 +317,7 @@ static void monitor_live_service(struct pass *p, const struct release_service *e
 }
 
 /* The crashes may come from an earlier release, which cannot be reverted without the later ones. So only this service
- * goes back, as in any other automatic rollback. */
+ * is rolled back, as by any other automatic rollback. */
 static void monitor_unchanged_service(struct pass *p, const struct service *s)
 {
     struct turn *t = p->cmd.turn;
