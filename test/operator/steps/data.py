@@ -238,7 +238,8 @@ def refused_rehearsal(world: World, obstacle: str) -> None:
     number = next(world.numbers)
     path, override = world.directory / f"shared{number}", world.directory / f"override{number}.json"
     path.mkdir()
-    keys, reason = ({"privileged": True}, "privileged") if obstacle == "privileged" else ({"volumes": [f"{path}:/shared"]}, str(path))
+    keys: dict[str, object] = {"privileged": True} if obstacle == "privileged" else {"volumes": [f"{path}:/shared"]}
+    reason = "privileged" if obstacle == "privileged" else str(path)
     override.write_text(json.dumps({"services": {"web": keys}}))
     project = replace(world.project, migration=f"good-{number}", release=number)
     outcome = push_and_deploy(world, world.checkout, project, "-f", str(override), "--rehearse", may_fail=True)
