@@ -183,7 +183,6 @@ def thaw_database(world: World) -> None:
     require(world.project.fails_over("db") and world.project.uploads != "volume")
     home = world.choose_server("db")
     require(home.build == world.build)
-    require(len(world.servers) == 3 or any(c.server is home for c in world.running("web")))  # only three hosts have its files
     others = [server for server in world.servers if server is not home]
     begin_incident(world, "lose-majority", others)
     power_off_together(others)

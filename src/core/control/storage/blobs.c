@@ -1,10 +1,12 @@
 #include "core/control/storage/blobs.h"
 
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/coordinator.h"
 #include "core/control/placement/ranking.h"
 #include "core/control/stacks/stack_contents.h"
+#include "core/control/storage/forced_thaw.h"
 #include "core/control/storage/stored_rows.h"
 #include "core/state/cluster_time.h"
 #include "core/wire/stream_names.h"
@@ -344,10 +346,6 @@ bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
 
 /* ---- replication ---- */
 
-/* A deploy does not wait for the last one. With it, the only survivor of three hosts can start the services of a
- * thawed volume, whose images it has too. */
-#define BACKGROUND_COPIES (BLOBS_COPIES + 1)
-
 static struct bytes digest_from_key(const struct row *row)
 {
     size_t node_len = sizeof(struct ulid);
@@ -387,11 +385,40 @@ static void replicate_blobs(struct blobs *b, struct context *c, struct turn *t)
             continue;
         struct blob_copies status = blobs_count_copies(c, t, digest);
 
-        if (status.durable && status.copies < BACKGROUND_COPIES && is_next_holder(c, t, digest) &&
+        if (status.durable && status.copies < BLOBS_COPIES && is_next_holder(c, t, digest) &&
             !is_obsolete(&refs, digest))
             fetch_blob(b, c, t, digest, /* transient= */ false);
     }
     free_references(&refs);
+}
+
+/* `spec` may be NULL. Files without a live holder are left until one returns, which causes another check. */
+static void keep_files_for_thaw(struct blobs *b, struct context *c, struct turn *t,
+                                const struct service_spec *spec)
+{
+    for (uint32_t k = 0; spec && k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (m->kind == MOUNT_KIND_CONTENT && forced_thaw_covers_stack(c, spec->stack.name) &&
+            blobs_count_copies(c, t, m->content).copies)
+            (void)blobs_ensure(b, c, t, m->content, /* transient= */ false);
+    }
+}
+
+static void prepare_for_thaw(struct blobs *b, struct context *c, struct turn *t)
+{
+    struct service *s;
+
+    if (!c->catalog.volumes.count)
+        return;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (!s->has_row || !service_is_active(&c->catalog, s))
+            continue;
+        keep_files_for_thaw(b, c, t, target_spec(&c->catalog, s));
+        if (service_is_held(s))
+            keep_files_for_thaw(b, c, t, startable_spec(&c->catalog, s));
+    }
 }
 
 /* ---- fetching from the active cluster of a realm ---- */
@@ -498,6 +525,7 @@ kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t, bo
     }
     if (!b->copies_checked) {
         replicate_blobs(b, c, t);
+        prepare_for_thaw(b, c, t);
         fetch_remote_blobs(b, c, t);
     }
     b->copies_checked = true;

@@ -4,9 +4,9 @@
  * Blobs are archives that clients upload, named by their SHA-256: the files that are shipped with a version, and the
  * initial contents of a new volume. Table `stored` lists the hosts that have each blob. Other hosts fetch it on demand.
  *
- * A deploy waits until shipped files have BLOBS_COPIES copies on live hosts, so that a service can fail over with them.
- * One more follows in the background. A transient blob only seeds a volume, and has a single copy. A host deletes its
- * copy after it has been unreferenced for BLOBS_KEEP, or BLOBS_KEEP_TRANSIENT.
+ * Shipped files have BLOBS_COPIES copies on live hosts, so that a service can fail over with them. A host that could
+ * thaw a volume of their stack (forced_thaw.h) has them too. A transient blob only seeds a volume, and has a single
+ * copy. A host deletes its copy after it has been unreferenced for BLOBS_KEEP, or BLOBS_KEEP_TRANSIENT.
  *
  * Files that only unprotected versions ship (stacks/stack_contents.h) get no new copies. They count as unreferenced
  * once those versions have expired. Under disk pressure, a host deletes them within two BLOBS_GC_INTERVAL.

@@ -54,9 +54,27 @@ static const char *check_hosts(const struct catalog *c, const struct volume *v,
         BYTES_ARG(v->name), missing);
 }
 
+static bool needs_majority(const struct volume *v)
+{
+    return volume_is_pooled(v) && v->pool.fencing != VOLUME_FENCING_OFF;
+}
+
+bool forced_thaw_covers_stack(const struct context *c, struct bytes stack)
+{
+    const struct volumes *all = &c->catalog.volumes;
+
+    for (uint32_t k = 0; stack.len && k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (needs_majority(v) && ulid_equal(&v->home, &c->self) && bytes_equal(v->stack, stack))
+            return true;
+    }
+    return false;
+}
+
 static const char *check_volume(const struct catalog *c, const struct volume *v, struct arena *mem)
 {
-    if (!volume_is_pooled(v) || v->pool.fencing == VOLUME_FENCING_OFF)
+    if (!needs_majority(v))
         return "it has no automatic failover, so it runs without a majority anyway";
     if (quorum_has_majority(quorum_of(c)))
         return "its host sees a majority of the voters, so it needs no thaw";

@@ -11,6 +11,9 @@
 #include "core/control/storage/volume_ctx.h"
 #include "core/wire/gen/inventory.h"
 
+/* Whether this host could thaw a volume of the stack. It may be the only host left then, so it keeps the files and
+ * images of the whole stack. */
+bool forced_thaw_covers_stack(const struct context *c, struct bytes stack);
 /* Call on the volume's home. Returns why the request is refused, in `mem`, or NULL. */
 const char *forced_thaw_begin(struct context *c, struct turn *t, const struct volume *v,
                               const struct manage_data *request, struct arena *mem);

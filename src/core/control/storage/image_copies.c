@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/common/reply.h"
+#include "core/control/storage/forced_thaw.h"
 #include "core/control/storage/image_catalog.h"
 #include "core/control/storage/image_list.h"
 #include "core/control/storage/pushed_tags.h"
@@ -253,10 +254,17 @@ static kith_time prefetch_delay(const struct context *c, const struct turn *t,
         return KITH_NEVER;
     bool self_eligible = could_take_over(c, image, members_get(c->catalog.members, &c->self));
     uint32_t missing = self_eligible ? count_missing_standbys(c, image) : 0;
-    uint64_t bytes = missing ? get_image_bytes(c, t, image) : 0;
+    bool is_for_thaw =
+        self_eligible && service_desired_count(&c->catalog, image->service) &&
+        forced_thaw_covers_stack(c, target_spec(&c->catalog, image->service)->stack.name);
+    uint64_t bytes = missing || is_for_thaw ? get_image_bytes(c, t, image) : 0;
 
-    if (bytes > *budget)
+    if (bytes > *budget) {
         missing = 0;
+    } else if (is_for_thaw) {
+        *budget -= bytes;
+        return IMAGE_COPIES_DELAY;
+    }
     uint32_t rank =
         missing || image->holder_count == 1 ? own_rank(c, image) : IMAGE_COPIES_CANDIDATES;
 

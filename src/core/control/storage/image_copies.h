@@ -10,7 +10,8 @@
  *
  * IMAGE_COPIES_STANDBYS hosts that could take over a service prefetch its pinned image, within a disk budget, and a
  * failover prefers them (placement/host_select.c). An image on only one live host is always copied to a second.
- * Candidates try in rendezvous hash order with staggered delays, because the first may be unable to run containers.
+ * Candidates try in rendezvous hash order with staggered delays, because the first may be unable to run containers. A
+ * host that could thaw a volume of the service's stack (forced_thaw.h) prefetches the image too.
  *
  * A pushed image has no other source, so it is copied immediately, even if only a tag or an earlier version protects
  * it. While the inventory reports disk pressure, the store removes unprotected images.

@@ -77,8 +77,10 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
 {
     image_copies_on_row(&s->images, c, t, row);
     realm_lease_on_row(c, t, row);
-    if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
+    if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY)) {
         storage_load_volumes(c, t);
+        s->blobs.copies_checked = false;
+    }
     if (row->table == TABLE_ID_BACKUP && row->key.data[0] != BACKUP_KEY_STATUS)
         s->backups.tick_due = c->dirty = true;
     if ((row->table == TABLE_ID_COPY && !copy_is_list_key(row->key)) ||
@@ -90,7 +92,7 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
     if (row->table == TABLE_ID_SPEC || row->table == TABLE_ID_MEMBER ||
         row->table == TABLE_ID_VERDICT || row->table == TABLE_ID_REALM ||
         (row->table == TABLE_ID_SERVICE &&
-         state_first(t->state, TABLE_ID_REALM, (struct bytes){0})))
+         (c->catalog.volumes.count || state_first(t->state, TABLE_ID_REALM, (struct bytes){0}))))
         s->blobs.copies_checked = false;
     /* Another host's inventory may hold up the deletion of a copy. */
     if (row->table == TABLE_ID_STORED && row->key.len == 2 * sizeof(struct ulid) &&

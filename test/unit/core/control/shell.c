@@ -464,7 +464,8 @@ static void bring(struct node *n, const struct effect_move_data *e)
 
     while (from < w->nodes_n && !ulid_equal(&w->nodes[from].id, &e->from))
         from++;
-    if (e->pass == DATA_PASS_PROBE || bytes_equal_str(e->service, VOLUMES_SERVICE) || w->pools) {
+    if (e->pass == DATA_PASS_PROBE || bytes_equal_str(e->service, VOLUMES_SERVICE) ||
+        (w->pools && !bytes_equal_str(e->service, BLOBS_SERVICE))) {
         answer_storage(n,
                        from < w->nodes_n && w->nodes[from].up && !n->cut_from[from] && !w->no_room
                            ? &w->nodes[from]

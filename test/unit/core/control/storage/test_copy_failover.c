@@ -2,6 +2,8 @@
 #include "copy_cluster.h"
 #include "core/control/catalog/incidents.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/common/image_rows.h"
+#include "core/control/storage/stored_rows.h"
 
 #include "test.h"
 
@@ -317,6 +319,73 @@ static bool thaw(unsigned via, unsigned named, bool force)
     return manage(via, request);
 }
 
+static struct service_spec in_stack(struct service_spec spec, const char *service)
+{
+    spec.stack = (struct stack_member){.name = bytes_str("shop"), .service = bytes_str(service)};
+    return spec;
+}
+
+static void store_files_and_image(unsigned host, struct bytes files, struct bytes image)
+{
+    struct context *c = &w->nodes[host].control->context;
+    struct turn t = world_begin(&w->nodes[host]);
+
+    stored_rows_write(c, &t, files, &(struct stored_row){.bytes = 1});
+    image_rows_write(c, &t,
+                     &(struct image_inventory){.images = &(struct image_row){.reference = image},
+                                               .images_n = 1});
+    world_finish(&w->nodes[host], &t);
+}
+
+/* The other hosts have enough copies for a failover. */
+static void test_only_a_home_that_can_thaw_fetches_the_files_and_images_of_its_stack(void **state)
+{
+    (void)state;
+    for (int is_manual = 0; is_manual < 2; is_manual++) {
+        w = cluster_new(4);
+        struct bytes files = bytes_str(arena_printf(&w->kept, "%064d", 1));
+        struct service_spec specs[] = {
+            in_stack(cluster_spec(w, "shop-db", "a", 1, is_manual), "db"),
+            in_stack(cluster_spec(w, "shop-web", "", 0, /* manual= */ false), "web")};
+        struct bundle bundles[2] = {0};
+        struct deployment deployment = {
+            .stack = bytes_str("shop"), .bundles = bundles, .bundles_n = 2};
+        struct apply request = {.specs = specs, .specs_n = 2, .deployment = &deployment};
+
+        specs[1].container.digest = bytes_str(arena_printf(&w->kept, "sha256:%064d", 2));
+        specs[1].container.mounts = &(struct mount_spec){
+            .kind = MOUNT_KIND_CONTENT, .target = bytes_str("/a"), .content = files};
+        specs[1].container.mounts_n = 1;
+        specs[1].count = 0;
+        assert_non_null(world_question(w, 0, WIRE_APPLY, &request));
+        world_pass(w, 30 * KITH_SEC);
+        home = world_host_of(w, "shop-db");
+        for (unsigned k = 0; k < w->nodes_n; k++) {
+            if (k != home)
+                store_files_and_image(k, files,
+                                      bytes_str(arena_printf(&w->kept, "image@sha256:%064d", 2)));
+        }
+        world_change(w, 0, COMMAND_KIND_SCALE, "shop-web", 1, /* cascade= */ false);
+        world_pass(w, 30 * KITH_SEC);
+        assert_int_not_equal(world_host_of(w, "shop-web"), home);
+        struct control *c = w->nodes[home].control;
+        struct turn t = world_begin(&w->nodes[home]);
+
+        /* This world has no image store that would respond to the first catalog. */
+        image_copies_on_result(
+            &c->storage.images, &c->context, &t,
+            &(struct event_data_moved){.number = c->storage.images.catalog_task_id,
+                                       .why = bytes_str("no store")});
+        (void)image_copies_reconcile(&c->storage.images, &c->local_instances, &c->context, &t);
+        struct stored_row row;
+
+        assert_int_equal(stored_rows_read(&t, &w->nodes[home].id, files, &row), !is_manual);
+        assert_int_equal(c->storage.images.prefetches != NULL, !is_manual);
+        world_finish(&w->nodes[home], &t);
+        cluster_free(w);
+    }
+}
+
 static void test_a_thaw_needs_force_and_all_missing_hosts(void **state)
 {
     (void)state;
@@ -406,6 +475,7 @@ int main(void)
         cmocka_unit_test(test_callers_beside_a_replaced_instance_are_placed_elsewhere),
         cmocka_unit_test(test_lost_writes_are_reported_until_they_are_acknowledged),
         cmocka_unit_test(test_only_the_rows_of_closed_incidents_are_deleted),
+        cmocka_unit_test(test_only_a_home_that_can_thaw_fetches_the_files_and_images_of_its_stack),
         cmocka_unit_test(test_a_thaw_needs_force_and_all_missing_hosts),
         cmocka_unit_test(test_a_thaw_lasts_through_a_reboot_and_ends_with_the_majority),
         cmocka_unit_test(test_a_thawed_side_that_was_replaced_stops_and_retains_its_writes),

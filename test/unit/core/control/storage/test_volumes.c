@@ -505,26 +505,6 @@ static void test_the_sweep_keeps_the_files_that_a_version_ships(void **state)
     finish(w);
 }
 
-static void test_a_third_host_fetches_shipped_files(void **state)
-{
-    (void)state;
-    struct world *w = world_new(4);
-    struct bytes digest = bytes_str(arena_printf(&w->kept, "%064d", 1));
-    struct context *c = &w->nodes[0].control->context;
-    struct turn t = world_begin(&w->nodes[0]);
-
-    stored_rows_write(c, &t, digest, &(struct stored_row){.bytes = 1});
-    world_finish(&w->nodes[0], &t);
-    world_pass(w, 30 * KITH_SEC);
-    t = world_begin(&w->nodes[0]);
-    struct blob_copies status = blobs_count_copies(c, &t, digest);
-
-    assert_int_equal(status.copies, 3);
-    assert_int_equal(status.wanted, 2);
-    world_finish(&w->nodes[0], &t);
-    finish(w);
-}
-
 static const char *host_name_of(struct world *w, const char *service, uint32_t number)
 {
     struct slot slot = slot_ordinal(number);
@@ -583,7 +563,6 @@ int main(void)
         cmocka_unit_test(test_only_an_unmounted_volume_is_removed),
         cmocka_unit_test(test_a_service_cannot_mount_volumes_of_two_hosts),
         cmocka_unit_test(test_the_sweep_keeps_the_files_that_a_version_ships),
-        cmocka_unit_test(test_a_third_host_fetches_shipped_files),
         cmocka_unit_test(test_a_volume_never_has_two_homes_or_loses_a_write),
         cmocka_unit_test(test_host_names_survive_a_move),
     };
