@@ -346,7 +346,7 @@ static void check_relations(struct translation *t, const struct tree *services)
                           duplicate->text, service->key, full);
         tree_put(t->c, names, full, TREE_TEXT, service->key);
         TREE_EACH (item, tree_get(service, "depends_on")) {
-            struct service_spec *other = translation_spec_of(t, item->key);
+            const struct service_spec *other = translation_spec_of(t, item->key);
 
             if (other && t->options->images && tree_is(item, "condition", "service_healthy") &&
                 other->check.kind == CHECK_KIND_NONE &&
@@ -355,7 +355,20 @@ static void check_relations(struct translation *t, const struct tree *services)
                               "%s waits for %s to be healthy, but neither the file nor its image "
                               "gives it a healthcheck",
                               service->key, item->key);
-            /* Disable automatic rollback: it would run the previous version of the job, such as a migration, again. */
+        }
+    }
+}
+
+/* An automatic rollback would run the previous version of a migration again. A partial deploy may leave out the
+ * services that wait for it. */
+static void disable_rollback_of_migrations(struct translation *t)
+{
+    const struct tree *service, *item;
+
+    TREE_EACH (service, t->project->enabled) {
+        TREE_EACH (item, tree_get(service, "depends_on")) {
+            struct service_spec *other = translation_spec_of(t, item->key);
+
             if (other && tree_is(item, "condition", "service_completed_successfully"))
                 other->rollback_ms = UINT32_MAX;
         }
@@ -479,6 +492,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
     translate_check_defaults(&t);
     note_no_effect_keys(&t, no_effect);
     check_relations(&t, services);
+    disable_rollback_of_migrations(&t);
     translate_route_relations(&t);
     check_options(&t);
     ret->notes = format_notes(&t);

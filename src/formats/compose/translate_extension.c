@@ -172,7 +172,7 @@ static bool runs_to_completion(const struct translation *t)
 {
     const struct tree *other;
 
-    TREE_EACH (other, tree_get(t->project->model, "services")) {
+    TREE_EACH (other, t->project->enabled) {
         if (tree_is(tree_get(tree_get(other, "depends_on"), t->service->key), "condition",
                     "service_completed_successfully"))
             return true;
@@ -263,6 +263,6 @@ void translate_check_defaults(struct translation *t)
         compose_error(
             t->c, defaults->key_at,
             "the top-level x-kith takes only `traefik`, `rehearsal: required`, `backup` and `data: {copies: N}`; other keys belong in a service");
-    else if (valid && !t->has_inherited)
+    else if (valid && !t->has_inherited && t->result->count == t->project->enabled->count)
         translation_note(t, "the top-level x-kith applies to none of these services");
 }

@@ -44,15 +44,23 @@ static inline enum compose_file_type loading_type(void *arg, const char *path)
     return loading_file(arg, path) ? COMPOSE_REGULAR : COMPOSE_ABSENT;
 }
 
-static inline bool loading_begin(struct loading *l, const char *text)
+/* `named` is as in a partial deploy. */
+static inline bool loading_begin_partial(struct loading *l, const char *text,
+                                         struct compose_list named)
 {
     struct compose_options options = {
         .files = {.read = loading_read, .type = loading_type, .arg = l},
         .working_directory = "/app",
+        .services = named,
         .environment = (const char *const[]){"TAG=1.25", "HOME=/home/ada", "EMPTY=", NULL}};
 
     *l = (struct loading){.c.mem = &l->mem, .text = text};
     return compose_load(&l->project, &l->c, &options);
+}
+
+static inline bool loading_begin(struct loading *l, const char *text)
+{
+    return loading_begin_partial(l, text, (struct compose_list){0});
 }
 
 static inline void loading_end(struct loading *l)

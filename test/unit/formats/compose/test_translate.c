@@ -278,6 +278,28 @@ static void restart_policies_are_dockers(void **state)
     assert_true(s[2].on_exit == ON_EXIT_ON_FAILURE && s[2].restart.max == 3);
 }
 
+static void a_migration_is_one_in_a_partial_deploy_too(void **state)
+{
+    (void)state;
+    const char *text =
+        "x-kith: {data: {copies: 1}}\n"
+        "volumes: {files: {}}\n"
+        "services:\n"
+        "  migrate: {image: a, volumes: ['files:/srv']}\n"
+        "  web: {image: a, volumes: ['files:/srv'], depends_on: {migrate: {condition: service_completed_successfully}}}\n";
+    const struct tree *note;
+
+    loading_end(&l);
+    assert_true(loading_begin_partial(&l, text,
+                                      (struct compose_list){(const char *const[]){"migrate"}, 1}));
+    assert_true(compose_translate(&result, &l.c, &l.project, &(struct translate_options){0}));
+    assert_int_equal(result.count, 1);
+    assert_int_equal(result.specs->rollback_ms, UINT32_MAX);
+    assert_null(result.specs->copies);
+    TREE_EACH (note, result.notes)
+        assert_null(strstr(note->key, "applies to none"));
+}
+
 static void refusals_name_the_key_and_can_be_ignored(void **state)
 {
     (void)state;
@@ -718,6 +740,7 @@ int main(void)
         cmocka_unit_test(routes_refer_to_the_project),
         cmocka_unit_test(logging_options_set_the_retention),
         cmocka_unit_test(restart_policies_are_dockers),
+        cmocka_unit_test(a_migration_is_one_in_a_partial_deploy_too),
         cmocka_unit_test(refusals_name_the_key_and_can_be_ignored),
         cmocka_unit_test(every_scalar_key_changes_the_service_or_is_reported),
         cmocka_unit_test(no_value_under_any_key_crashes),
