@@ -88,7 +88,7 @@ static const struct verb verbs[] = {
      "Name the metric as for `kith plot`, or by its series, such as service/web/requests. It also prints\n"
      "how accurate the forecasts of the last day were.\n",
      "kith forecast web requests", kith_forecast},
-    {"advise", "[SERVICE]", 0, 1, F(FILE) | F(APPLY) | F(ACK) | F(PLACEMENT),
+    {"advise", "[SERVICE]", 0, 1, F(STACK) | F(FILE) | F(APPLY) | F(ACK) | F(PLACEMENT),
      "recommend resource requests or moves, and predict full disks",
      "The recommended CPU is the p95 of last week's 5-minute averages plus 15 %. The recommended memory is\n"
      "the peak plus 15 %. Both are of the instance that used most. --apply sets them, and restarts\n"
