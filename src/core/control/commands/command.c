@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_data.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
@@ -369,7 +370,7 @@ static bool scale_service(struct cmd_txn *cmd, const struct service *s,
         return false;
     }
     buf_printf(&cmd->text, BYTES_FMT ": from %u to %u", BYTES_ARG(request->service),
-               s->has_count ? s->count.count : 0, request->count);
+               s->has_count ? service_count_in_effect(s).count : 0, request->count);
     if (request->why.len)
         buf_printf(&cmd->text, ", " BYTES_FMT, BYTES_ARG(request->why));
     else if (scaling)
@@ -396,7 +397,7 @@ static bool restart_service(struct cmd_txn *cmd, const struct service *s,
     row.restart_stamp = desired_state_restart_stamp(cmd, s);
     row.forced = row.migrates_for != 0;
     cmd_txn_report(cmd, "restarts", request->service);
-    restart_instance_warn_of_outage(cmd, s);
+    restart_instance_warn(cmd, s);
     cmd_txn_put_service(cmd, &id, &row);
     return true;
 }

@@ -1,6 +1,7 @@
 #include "core/control/commands/restart_instance.h"
 
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/control_internal.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/placement/slot_data.h"
@@ -40,13 +41,16 @@ static bool may_restart_empty(struct cmd_txn *cmd, const struct service *s)
     return false;
 }
 
-void restart_instance_warn_of_outage(struct cmd_txn *cmd, const struct service *s)
+void restart_instance_warn(struct cmd_txn *cmd, const struct service *s)
 {
     if (bytes_equal_str(s->row.name, BUS_SERVICE) &&
         service_count_healthy(&cmd->control->context.catalog, s) == s->count.count / 2 + 1)
         buf_str(
             &cmd->text,
             "; warning: the message bus stops meanwhile, because it has no healthy server to spare");
+    if (service_is_held(s))
+        buf_str(&cmd->text,
+                "; warning: that waits for the migration, or for `kith release cancel`");
 }
 
 bool restart_instance_in_slot(struct cmd_txn *cmd, const struct service *s,
@@ -88,6 +92,6 @@ bool restart_instance_in_slot(struct cmd_txn *cmd, const struct service *s,
                : request->recreate ? ", in a new container"
                                    : "");
     if (instance_is_healthy(c, i))
-        restart_instance_warn_of_outage(cmd, s);
+        restart_instance_warn(cmd, s);
     return scheduler_write_placement(&cmd->control->context, cmd->turn, s, &slot, &row);
 }

@@ -12,7 +12,8 @@ struct service;
 bool restart_instance_in_slot(struct cmd_txn *cmd, const struct service *s,
                               const struct change *request);
 
-/* Appends a warning to cmd->text if `s` is the message bus, and loses its majority while a healthy server restarts. */
-void restart_instance_warn_of_outage(struct cmd_txn *cmd, const struct service *s);
+/* Appends a warning to cmd->text if the restart of a healthy instance has to wait for a migration, or costs the message
+ * bus its majority. */
+void restart_instance_warn(struct cmd_txn *cmd, const struct service *s);
 
 #endif

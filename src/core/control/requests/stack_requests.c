@@ -9,6 +9,7 @@
 #include "core/control/requests/rollout.h"
 #include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/stack_rows.h"
+#include "core/control/stacks/start_order.h"
 #include "core/wire/text.h"
 
 struct stack_listing {
@@ -37,6 +38,17 @@ static void report_problem(struct stack_service *info, const struct stack_listin
         info->blocked = wire_text_sanitize(l->mem, bytes_str(a->cause), STACK_SERVICE_BLOCKED_MAX);
 }
 
+static bool has_lost_migration(const struct catalog *c, const struct service *s)
+{
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (start_order_is_lost_migration(c, i) && !node_is_restarting(c, instance_node(i)))
+            return true;
+    }
+    return false;
+}
+
 static const char *describe_rollout(const struct catalog *c, const struct service *s,
                                     const struct assessment *a, bool has_failure)
 {
@@ -48,6 +60,8 @@ static const char *describe_rollout(const struct catalog *c, const struct servic
         return p->healthy_count ? "degraded" : "failed";
     if (!s->is_job && assessment_find_down_data_host(c, s))
         return p->healthy_count ? "degraded" : "down";
+    if (has_lost_migration(c, s))
+        return "down";
     if (p->updated_count && name_refs_is_migration(c, s))
         return "running";
     return p->healthy_count > p->updated_count ? "updating" : "starting";

@@ -12,7 +12,7 @@
 
 struct shop {
     unsigned db, migration, web, worker, cache; /* versions; 0: the file lacks that service */
-    unsigned extra_workers;
+    unsigned extra_sites, extra_workers;
     unsigned snapshots; /* of db, with `copies` */
     bool renamed;       /* web is called site */
     bool uploads;       /* web writes to a volume */
@@ -75,6 +75,7 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
     struct bundle bundles[5] = {0};
     uint32_t n = 1;
 
+    specs[0].count += shop.extra_sites;
     specs[0].depends_on = &after;
     specs[0].depends_on_n = shop.migration != 0;
     specs[0].rollback_ms = shop.pauses ? UINT32_MAX : 20000;

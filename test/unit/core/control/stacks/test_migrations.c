@@ -138,6 +138,23 @@ static void only_a_restart_interrupts_a_migration(void **state)
     world_free(w);
 }
 
+static void restart_and_scale_report_what_happens_during_a_migration(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    shop_release(w, (struct shop){.migration = 1, .web = 1});
+    shop_deploy(w, (struct shop){.migration = 2, .web = 2, .extra_sites = 2});
+    world_pass(w, SOON);
+    ask(w, 0, WIRE_CHANGE, CHANGE(RESTART, "shop-web", ));
+    accepted(w, "waits for the migration");
+    ask(w, 0, WIRE_CHANGE, CHANGE(SCALE, "shop-web", .count = 2));
+    accepted(w, "from 1 to 2");
+    world_pass(w, SOON);
+    assert_int_equal(world_with(w, "shop-web", "VERSION=1;"), 2);
+    world_free(w);
+}
+
 static void a_migration_on_a_lost_host_is_repeated_only_on_request(void **state)
 {
     (void)state;
@@ -155,6 +172,7 @@ static void a_migration_on_a_lost_host_is_repeated_only_on_request(void **state)
         world_question(w, other, WIRE_GET_STACKS, &(struct get_stacks){bytes_str("shop")});
 
     assert_has(list->stacks->services->waiting_for, "`kith restart shop-migrate`");
+    assert_string_equal(arena_str(&w->kept, list->stacks->services->state), "down");
     ask(w, other, WIRE_CHANGE, CHANGE(RESTART, "shop-migrate", ));
     run_migration(w, 2, 0);
     assert_true(runs(w, "shop-web", 2));
@@ -378,6 +396,7 @@ int main(void)
         cmocka_unit_test(a_deploy_awaits_the_first_copy_unless_that_fails),
         cmocka_unit_test(the_running_image_is_listed_during_a_migration),
         cmocka_unit_test(only_a_restart_interrupts_a_migration),
+        cmocka_unit_test(restart_and_scale_report_what_happens_during_a_migration),
         cmocka_unit_test(a_migration_on_a_lost_host_is_repeated_only_on_request),
         cmocka_unit_test(a_drain_waits_for_a_migration_and_does_not_repeat_it),
         cmocka_unit_test(the_previous_version_outlives_a_failed_migration),
