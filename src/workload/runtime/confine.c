@@ -431,18 +431,24 @@ int confine_enter(const struct confined *c)
     return c->unified[0] != '\0' && write_control(c->unified, "cgroup.procs", "0") != 0;
 }
 
-/* Returns whether that has reached a process. */
-static bool freeze_group(const char *parent, const char *name, bool frozen)
+enum freezer_action { FREEZE, THAW, CHECK_FROZEN };
+
+/* Returns whether that has reached a process, or whether all processes are frozen. */
+static bool apply_freezer(const char *parent, const char *name, enum freezer_action action)
 {
     char dir[PATH_MAX + 32], events[64];
 
     snprintf(dir, sizeof dir, "%s/%s", parent, name);
     read_control(events, sizeof events, dir, "cgroup.events");
-    return events[0] != '\0' && write_control(dir, "cgroup.freeze", frozen ? "1" : "0") == 0 &&
-           strstr(events, "populated 1") != NULL;
+    bool is_populated = strstr(events, "populated 1") != NULL;
+
+    if (action == CHECK_FROZEN)
+        return is_populated && strstr(events, "frozen 1") != NULL;
+    return events[0] != '\0' &&
+           write_control(dir, "cgroup.freeze", action == FREEZE ? "1" : "0") == 0 && is_populated;
 }
 
-bool confine_freeze(const char *name, bool frozen)
+static bool apply_freezers(const char *name, enum freezer_action action)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
     unsigned n = cgroup_find_mounts("", mounts);
@@ -454,11 +460,21 @@ bool confine_freeze(const char *name, bool frozen)
         if (!mounts[i].v2)
             continue;
         find_parent_v2(parent, "", &mounts[i]);
-        done |= freeze_group(parent, name, frozen);
+        done |= apply_freezer(parent, name, action);
         find_parent_v1(parent, "", &mounts[i]); /* where runc puts it in hybrid mode */
-        done |= freeze_group(parent, name, frozen);
+        done |= apply_freezer(parent, name, action);
     }
     return done;
+}
+
+bool confine_freeze(const char *name, bool frozen)
+{
+    return apply_freezers(name, frozen ? FREEZE : THAW);
+}
+
+bool confine_is_frozen(const char *name)
+{
+    return apply_freezers(name, CHECK_FROZEN);
 }
 
 bool confine_was_oom_killed(const struct confined *c)

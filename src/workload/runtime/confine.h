@@ -49,6 +49,7 @@ void confine_set_idle(const char *dir, bool idle);
 /* Freezes or thaws the cgroup2 group `name`. Frozen processes do not notice it, and can still be killed. Returns false
  * if the group is missing or empty, or the kernel has no such freezer (before Linux 5.2). */
 bool confine_freeze(const char *name, bool frozen);
+bool confine_is_frozen(const char *name);
 /* True if the OOM killer has killed a process in the group. */
 bool confine_was_oom_killed(const struct confined *c);
 

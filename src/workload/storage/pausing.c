@@ -4,6 +4,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/procfs.h"
 #include "lib/os/spawn.h"
+#include "workload/runtime/confine.h"
 #include "workload/runtime/rundir.h"
 
 #include <errno.h>
@@ -75,9 +76,10 @@ static bool is_among(const struct buf *known, const struct procfs_process *proc)
 }
 
 /* One pass over an instance's processes. Those that were already stopped are not resumed later. Returns false if a
- * thread can still run. */
-static bool stop_instance(struct pausing *p, const struct run_state *state)
+ * thread can still run. A process that is frozen without its lease takes the signal when it is thawed. */
+static bool stop_instance(struct pausing *p, const struct run_state *state, const struct ulid *id)
 {
+    bool is_frozen = confine_is_frozen(ulid_text(id).s);
     bool settling = clock_now_us() < p->began_us + SETTLE_US, stopped = true;
     struct procfs_process *all = NULL;
     size_t count = procfs_start_time((pid_t)state->runner_pid) == state->runner_start
@@ -92,8 +94,8 @@ static bool stop_instance(struct pausing *p, const struct run_state *state)
             (void)send(p->to_guard, &all[i], sizeof(all[i]), MSG_NOSIGNAL);
             stopped = false;
         }
-        stopped = stopped &&
-                  (run_state == PROCFS_STOPPED || (run_state == PROCFS_IN_KERNEL && !settling));
+        stopped = stopped && (is_frozen || run_state == PROCFS_STOPPED ||
+                              (run_state == PROCFS_IN_KERNEL && !settling));
     }
     mem_free(all);
     return stopped;
@@ -116,7 +118,7 @@ static bool stop_all(struct pausing *p, struct backup_job *job)
         bool stopped = true;
 
         for (uint32_t i = 0; i < job->order.instances_n; i++)
-            stopped = stop_instance(p, &states[i]) && stopped;
+            stopped = stop_instance(p, &states[i], &job->order.instances[i]) && stopped;
         clean_passes = stopped ? clean_passes + 1 : 0;
         if (!stopped)
             usleep(RECHECK_US);

@@ -60,6 +60,8 @@ static bool will_freeze(const struct context *c, const struct local_instance *i)
     struct arena mem = {0};
     bool can = !lease_is_needed(i);
 
+    if (i->spec->container.image.len)
+        return can;
     VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
         const struct volume *v = find_pooled_volume(c, m);
 

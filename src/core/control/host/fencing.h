@@ -9,7 +9,7 @@
  *
  * When the lease expires, the instance is frozen, and a new lease thaws it. So a short lease costs no restarts. Some
  * instances are stopped instead, and need a lease with a grace period: those that release 0.3.0 has started, those with
- * `partition: quorum`, and those in a plain pool, whose host may have no cgroups.
+ * `partition: quorum`, and processes in a plain pool, whose host may give them no cgroup.
  */
 #include "core/control/host/local_instance.h"
 

@@ -165,6 +165,24 @@ static void test_a_silent_host_or_a_failed_disk_is_not_waited_for(void **state)
     cluster_free(w);
 }
 
+static void test_a_container_in_a_plain_pool_fails_over_as_fast(void **state)
+{
+    (void)state;
+    w = cluster_new(3);
+    struct service_spec spec = cluster_spec(w, "db", "a", 1, /* manual= */ false);
+
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        pool_disks_settings(w)->pause_ms[k] = 100;
+    world_apply(w, 0, &spec, 1);
+    world_pass(w, 30 * KITH_SEC);
+    home = world_host_of(w, "db");
+    standby = cluster_index(w, cluster_volume(w, home, "aa")->pool.standbys);
+    assert_int_equal(cluster_info(w, home, "aa")->fallback_n, 2);
+    cluster_power_off(w, home);
+    world_until(w, runs_on(standby), FAST_FAILOVER);
+    cluster_free(w);
+}
+
 static void test_a_full_disk_gets_a_last_pass(void **state)
 {
     (void)state;
@@ -470,6 +488,7 @@ int main(void)
         cmocka_unit_test(test_the_wait_runs_once_although_the_symptom_changes),
         cmocka_unit_test(test_frozen_time_does_not_count_against_max_loss),
         cmocka_unit_test(test_a_silent_host_or_a_failed_disk_is_not_waited_for),
+        cmocka_unit_test(test_a_container_in_a_plain_pool_fails_over_as_fast),
         cmocka_unit_test(test_a_full_disk_gets_a_last_pass),
         cmocka_unit_test(test_a_frozen_instance_is_not_healthy_although_its_port_is_open),
         cmocka_unit_test(test_callers_beside_a_replaced_instance_are_placed_elsewhere),
