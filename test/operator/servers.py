@@ -12,6 +12,7 @@ import re
 import signal
 import struct
 import subprocess
+import time
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
@@ -130,6 +131,7 @@ class Server:
         usage = dict(line.split() for line in (self.cgroups["memory"] / "memory.stat").read_text().splitlines())
         limit = self.cgroups["memory"] / "memory.limit_in_bytes"
         limit.write_text(str(int(usage["total_rss"]) + int(usage["total_shmem"]) + free_bytes))
+        time.sleep(11)  # kithd looks for a first limit every 10 s, and a real server never loses memory
         try:
             yield
         finally:

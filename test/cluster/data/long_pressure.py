@@ -22,7 +22,7 @@ MIB = 1 << 20
 PLAIN_COOLDOWN_S = 200  # a plain pool pauses its writers for up to 10 s, and then waits 20 times as long
 SMALL_DISKS = dict.fromkeys((1, 2, 3), ("4G", "ext4"))
 # Each worker is smaller than the database and than kithd.
-LEAK = "for n in $(seq 64); do dd if=/dev/zero bs=4M count=1 | sleep 3600 & sleep 0.2; done"
+LEAK = "for n in $(seq 128); do dd if=/dev/zero bs=4M count=1 | sleep 3600 & sleep 0.2; done"
 HOG = "exec dd if=/dev/zero of=/dev/null bs=400M count=1"
 
 
@@ -89,15 +89,17 @@ def expect_unharmed(bank):
 
 @contextlib.contextmanager
 def host_in_cgroup():
-    """Yields the cluster, and a function that leaves its only host 128 MiB."""
+    """Yields the cluster, and a function that leaves its only host 160 MiB."""
     own = re.search(r"^\d+:memory:(.*)", Path("/proc/self/cgroup").read_text(), re.M)
     if not own:
         raise Skipped("only with cgroup v1 are containers below their daemon's group")
 
     def limit_memory():
-        used = int(re.search(r"total_rss (\d+)", (group / "memory.stat").read_text())[1])
+        """Shared memory, kernel memory and dirty pages count as used, or the leak might never outgrow the database."""
         (group / "memory.swappiness").write_text("0")
-        (group / "memory.limit_in_bytes").write_text(str(used + 128 * MIB))
+        (group / "memory.force_empty").write_text("0")
+        used = int((group / "memory.usage_in_bytes").read_text())
+        (group / "memory.limit_in_bytes").write_text(str(used + 160 * MIB))
 
     def remove_groups():
         with contextlib.suppress(OSError):
@@ -110,6 +112,7 @@ def host_in_cgroup():
         with CopyCluster(1) as cluster:
             peer, command = cluster.peers[0], cluster.peers[0].command
             group.mkdir()
+            (group / "memory.limit_in_bytes").write_text(str(2048 * MIB))  # kithd would notice a first limit only after 10 s
             peer.command = lambda *flags: ["sh", "-ec", 'echo 0 >"$0"; exec "$@"', str(group / "cgroup.procs"), *command(*flags)]
             cluster.start().wait_alive(60)
             yield cluster, limit_memory
@@ -125,7 +128,7 @@ def a_leak_is_killed_and_named():
         limit_memory()
         begin(cluster, "greedy")
         wait("a kill", lambda: len(bank.writers) > 1 or not cluster.running() or alert(cluster, "out-of-memory"), 120, 0.5)
-        expect("running daemons", len(cluster.running()), 1)
+        expect("the exit status of kithd", cluster.peers[0].process.poll(), None)
         expect_unharmed(bank)
         for command in "alerts", "status", "events":
             expect_in(command, "the largest users are greedy-app", output(cluster, command, "-o", "json"))
