@@ -98,6 +98,13 @@ static bool is_written_by(const struct restic_snapshot *s, const struct ulid *cl
            bytes_equal_str(restic_find_label(s, "cluster"), ulid_text(cluster).s);
 }
 
+/* The other cluster of a realm is known by its id, even if it was restored and writes under another one. */
+static bool is_written_by_partner(const struct restic_snapshot *s, const struct backup_job *job)
+{
+    return is_written_by(s, &job->order.partner) ||
+           bytes_equal_str(restic_find_label(s, "origin"), ulid_text(&job->order.partner).s);
+}
+
 bool backup_history_check_owner(struct backup_job *job, const struct restic_snapshots *all)
 {
     if (!restic_check_complete(job, all))
@@ -107,14 +114,14 @@ bool backup_history_check_owner(struct backup_job *job, const struct restic_snap
         return true;
     const struct restic_snapshot *last = find_last_labelled(all, /* host= */ NULL);
 
-    if (last && !job->order.adopt && is_written_by(last, &job->order.partner) &&
+    if (last && !job->order.adopt && is_written_by_partner(last, job) &&
         number_or_zero(restic_find_label(last, "takeover")) > job->order.takeover_ms)
         return backup_job_fail(
             job, "the other cluster of the realm has taken over, and has backed up newer data. "
                  "If that cluster is gone, `kith backups adopt` takes the repository back");
-    bool is_own =
-        last ? is_written_by(last, &job->order.cluster) || is_written_by(last, &job->order.partner)
-             : is_own_or_unused(job, all);
+    bool is_own = last
+                      ? is_written_by(last, &job->order.cluster) || is_written_by_partner(last, job)
+                      : is_own_or_unused(job, all);
 
     return is_own || job->order.adopt ||
            backup_job_fail(
@@ -164,7 +171,7 @@ bool backup_history_plan(struct backup_job *job, const struct restic_snapshots *
     if (last && !job->order.accept)
         inherit_labels(job, last);
     if (on_disk && on_disk < serial_of(last) && !job->order.accept && !job->order.may_differ &&
-        !plan->suspension.snapshot.len && !is_written_by(last, &job->order.partner)) {
+        !plan->suspension.snapshot.len && !is_written_by_partner(last, job)) {
         plan->suspension = (struct backup_suspension){.snapshot = plan->previous, .reverted = true};
         return true; /* the old serial is the only evidence until a snapshot has the label */
     }
@@ -195,6 +202,8 @@ const char *backup_history_make_labels(struct backup_job *job, const char *direc
     }
     buf_printf(&labels, "cluster:%s,serial:%" PRIu64 ",allocated:%" PRIu64,
                ulid_text(&job->order.cluster).s, plan->serial, allocated);
+    if (!ulid_is_zero(&job->order.origin))
+        buf_printf(&labels, ",origin:%s", ulid_text(&job->order.origin).s);
     if (job->order.takeover_ms)
         buf_printf(&labels, ",takeover:%" PRIu64, job->order.takeover_ms);
     if (suspension->snapshot.len)

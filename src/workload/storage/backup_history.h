@@ -5,6 +5,7 @@
  * snapshots (restic.h), so it outlives hosts, services and clusters:
  *
  *     cluster:ID         the cluster that made it. The repository belongs to that of the last snapshot
+ *     origin:ID          if that cluster was restored, the id that it shares with the original
  *     takeover:MS        when that cluster took the realm over. The realm's other cluster needs a later one to write
  *     serial:N           orders the snapshots without relying on clocks
  *     bytes:PART:N       the total length of a part's files

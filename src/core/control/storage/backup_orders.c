@@ -28,6 +28,8 @@ const char *backup_order_set_source(struct backup_order *order, const struct con
 
     order->repository = source->repository;
     order->cluster = restore_get_owner(t->state, &t->post->cluster);
+    if (!ulid_equal(&order->cluster, &t->post->cluster))
+        order->origin = t->post->cluster;
     if (!why && label_is_valid(next) && state_get(t->state, TABLE_ID_SECRET, next))
         why = open_secret(&order->next_password, c, t, next, mem);
     if (!why && source->credentials.len)
