@@ -90,8 +90,10 @@ int path_prober_open(struct path_prober *p, struct netlink *routes, uint32_t blo
             error = path_prober_open_socket(&p->host_fd, block_gateway(block));
     }
     if (!error)
+        error = netdev_set_up_veth(routes, p->link);
+    if (!error)
         error =
-            netdev_set_up_veth(routes, p->link, block_probe_address(block), block_gateway(block));
+            netdev_add_address(routes, p->link, block_gateway(block), block_probe_address(block));
     if (error)
         path_prober_close(p, routes);
     return error;

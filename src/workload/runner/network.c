@@ -24,7 +24,21 @@ static int open_namespace(void)
     return open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 }
 
-static int set_up_host_end(const struct network_start *net, int netns)
+static int set_up_container_end(const struct network_start *net)
+{
+    int error = netdev_set_up_namespace(net->address, block_gateway(net->address));
+
+    return !error && net->resolver ? dns_redirect_install(net, NETDEV_CONTAINER) : error;
+}
+
+static int configure_namespace(const struct network_start *net, int netns, int host)
+{
+    int error = setns(netns, CLONE_NEWNET) != 0 ? errno : set_up_container_end(net);
+
+    return setns(host, CLONE_NEWNET) != 0 && !error ? errno : error;
+}
+
+static int connect_namespace(const struct network_start *net, int netns, int host)
 {
     char name[sizeof NETDEV_VETH "01234567"];
     struct netlink n;
@@ -34,16 +48,13 @@ static int set_up_host_end(const struct network_start *net, int netns)
     if (!error)
         error = netdev_add_veth(&n, name, net->group, net->mtu, netns);
     if (!error)
-        error = netdev_set_up_veth(&n, name, net->address, block_gateway(net->address));
+        error = netdev_set_up_veth(&n, name);
+    if (!error)
+        error = configure_namespace(net, netns, host);
+    if (!error)
+        error = netdev_add_address(&n, name, block_gateway(net->address), net->address);
     netlink_close(&n);
     return error;
-}
-
-static int set_up_container_end(const struct network_start *net)
-{
-    int error = netdev_set_up_namespace(net->address, block_gateway(net->address));
-
-    return !error && net->resolver ? dns_redirect_install(net, NETDEV_CONTAINER) : error;
 }
 
 /* This process enters the new namespace twice, and is back in the host's when it returns 0. */
@@ -51,15 +62,13 @@ static int create_namespace(const struct network_start *net, int *ret_fd)
 {
     int host = open_namespace(), error = 0;
 
-    if (host < 0 || unshare(CLONE_NEWNET) != 0 || (*ret_fd = open_namespace()) < 0 ||
-        setns(host, CLONE_NEWNET) != 0)
+    if (host < 0 || unshare(CLONE_NEWNET) != 0 || (*ret_fd = open_namespace()) < 0)
         error = errno;
-    if (!error && net->address)
-        error = set_up_host_end(net, *ret_fd);
-    if (!error)
-        error = setns(*ret_fd, CLONE_NEWNET) != 0 ? errno : set_up_container_end(net);
     if (host >= 0 && setns(host, CLONE_NEWNET) != 0 && !error)
         error = errno;
+    if (!error)
+        error = net->address ? connect_namespace(net, *ret_fd, host)
+                             : configure_namespace(net, *ret_fd, host);
     if (host >= 0)
         close(host);
     if (!error && net->ipv6) /* after a failure, kithd retries and reports the cause */

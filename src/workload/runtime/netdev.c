@@ -194,13 +194,11 @@ int netdev_add_veth(struct netlink *n, const char *name, uint32_t group, uint32_
     return error;
 }
 
-int netdev_set_up_veth(struct netlink *n, const char *name, uint32_t address, uint32_t gateway)
+int netdev_set_up_veth(struct netlink *n, const char *name)
 {
     int error = netdev_prepare(name);
 
-    if (!error)
-        error = netdev_up(n, name, /* mtu= */ 0);
-    return error ? error : netdev_add_address(n, name, gateway, address);
+    return error ? error : netdev_up(n, name, /* mtu= */ 0);
 }
 
 int netdev_set_up_namespace(uint32_t address, uint32_t gateway)

@@ -28,8 +28,9 @@ void netdev_begin(struct netlink *n, uint16_t type, uint16_t flags, const char *
 int netdev_add(struct netlink *n, const char *name, const char *kind);
 /* Adds a veth pair whose other end is NETDEV_CONTAINER in the namespace `netns`. It replaces a link of that name. */
 int netdev_add_veth(struct netlink *n, const char *name, uint32_t group, uint32_t mtu, int netns);
-/* Configures the host's end of a veth pair that leads to `address`. */
-int netdev_set_up_veth(struct netlink *n, const char *name, uint32_t address, uint32_t gateway);
+/* Configures the host's end of a veth pair, without an address. Add that only after the other end has its own: the
+ * address brings the route, and after an unanswered ARP request the kernel holds all packets for a second. */
+int netdev_set_up_veth(struct netlink *n, const char *name);
 /* Configures the calling thread's namespace: loopback, and NETDEV_CONTAINER unless `address` is 0. */
 int netdev_set_up_namespace(uint32_t address, uint32_t gateway);
 int netdev_delete(struct netlink *n, const char *name);

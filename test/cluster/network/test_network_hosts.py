@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -16,6 +17,7 @@ from cluster import Failed, Skipped, expect, expect_in, expect_not_in, finish, s
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
 
 WEB = 'service: web\nrun: {image: "%s"}\nenv: {WHO: web}\nstop: {grace: 100ms}\nnetwork: {publish: ["8080:80"]}\n'
+FLAP_ROUTE = "route add blackhole 192.0.2.1\nroute delete blackhole 192.0.2.1\n"
 
 
 def says(cluster, service, *parts):
@@ -165,6 +167,25 @@ def programs_have_the_port():
         serves(cluster, second, 8081)
         with socket_in(cluster.host(second)) as restarted_sshd:
             restarted_sshd.bind(("0.0.0.0", 22))
+
+
+def routed_when_ready():
+    """A container gets its route after its link is up. An earlier request would stall all others until ARP retries, a second later."""
+    with NetworkedCluster(1) as cluster:
+        peer = cluster.peers[0]
+        cluster.start().wait_alive(60)
+        log = pathlib.Path(cluster.folder, "routes.log")
+        with log.open("w") as output, subprocess.Popen(["nsenter", "--net=" + cluster.host(peer), "ip", "-4", "monitor", "route"],
+                                                       stdout=output) as monitor:
+            try:
+                wait("the monitor", lambda: run_in(cluster.host(peer), "ip", "-batch", "-", text=FLAP_ROUTE) or log.read_text(), 60)
+                cluster.apply(WEB % cluster.probe_image())
+                serves(cluster, peer)
+                prefix = cluster.instances("web")[0]["addr"] + " dev "
+                route, *_ = wait("its route", lambda: [line for line in log.read_text().splitlines() if line.startswith(prefix)], 60)
+            finally:
+                monitor.kill()
+        expect_not_in("the new route", "linkdown", route)
 
 
 def forward_and_limited_tokens():
@@ -384,6 +405,6 @@ def a_host_leaves():
         serves(cluster, cluster.peers[0])
 
 
-STEPS = [no_nftables, no_wireguard, no_root, colliding_range, range_used_up, programs_have_the_port, forward_and_limited_tokens,
-         limited_to_a_stack, upgrade_from_0_2_0, mapped_ports, resolvers_of_the_host, a_host_leaves]
+STEPS = [no_nftables, no_wireguard, no_root, colliding_range, range_used_up, programs_have_the_port, routed_when_ready,
+         forward_and_limited_tokens, limited_to_a_stack, upgrade_from_0_2_0, mapped_ports, resolvers_of_the_host, a_host_leaves]
 finish(lambda: story(*[s for s in STEPS if not sys.argv[1:] or s.__name__ in sys.argv[1:]]))
