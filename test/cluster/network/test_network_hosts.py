@@ -174,7 +174,7 @@ def routed_when_ready():
     with NetworkedCluster(1) as cluster:
         peer = cluster.peers[0]
         cluster.start().wait_alive(60)
-        log = pathlib.Path(cluster.folder, "routes.log")
+        log = pathlib.Path(cluster.directory, "routes.log")
         with log.open("w") as output, subprocess.Popen(["nsenter", "--net=" + cluster.host(peer), "ip", "-4", "monitor", "route"],
                                                        stdout=output) as monitor:
             try:
