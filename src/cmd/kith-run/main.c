@@ -7,6 +7,7 @@
  *     kith-run connect PID ADDRESS PORT     relays a connection of `kith forward`, see workload/runner/connect.h
  *     kith-run call CONTAINER PROGRAM...    runs a program in a container, see workload/runner/call.h
  *     kith-run enter DATA INSTANCE ...      does so with other settings, see workload/runner/enter.h
+ *     kith-run once DATA                    runs a program of an image, see workload/runner/once.h
  *     kith-run measure DIR...               prints the sizes of directories, see workload/runner/disk_space.h
  *     kith-run clean DATA                   frees space on a full disk, see workload/runner/disk_space.h
  *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see workload/runner/probe.h
@@ -24,6 +25,7 @@
 #include "workload/runner/fetch.h"
 #include "workload/runner/floating.h"
 #include "workload/runner/inspect.h"
+#include "workload/runner/once.h"
 #include "workload/runner/probe.h"
 #include "workload/runner/rsh.h"
 #include "workload/runner/supervisor.h"
@@ -46,6 +48,8 @@ int main(int argc, char **argv)
         return enter_call(argv[2], argv + 3);
     if (argc >= 6 && strcmp(argv[1], "enter") == 0)
         return enter_run(argv[2], argv[3], argv[4], argv + 5);
+    if (argc == 3 && strcmp(argv[1], "once") == 0)
+        return once_run(argv[2]);
     if (argc == 5 && strcmp(argv[1], "connect") == 0)
         return connect_run(argv[2], argv[3], argv[4]);
     if (argc >= 3 && strcmp(argv[1], "measure") == 0)

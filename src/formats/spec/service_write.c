@@ -393,9 +393,10 @@ static void write_files(struct buf *out, const struct service_spec *s)
 static void write_data(struct buf *out, const struct service_spec *s)
 {
     const char *together = s->copies && s->copies->together ? ", together: true" : "";
+    const char *sync = s->copies && s->copies->sync ? ", sync: postgres" : "";
 
     if (s->copies && !s->copies->count) {
-        buf_printf(out, "data: {snapshots: %u%s}\n", s->copies->snapshots, together);
+        buf_printf(out, "data: {snapshots: %u%s%s}\n", s->copies->snapshots, together, sync);
     } else if (s->copies) {
         buf_printf(out, "data: {copies: %u, every: ", s->copies->count);
         print_ms(out, s->copies->interval_ms);
@@ -409,8 +410,8 @@ static void write_data(struct buf *out, const struct service_spec *s)
             buf_str(out, ", failover_wait: ");
             print_ms(out, s->copies->failover_wait_ms);
         }
-        buf_printf(out, ", failover: %s, snapshots: %u%s}\n",
-                   s->copies->manual ? "manual" : "automatic", s->copies->snapshots, together);
+        buf_printf(out, ", failover: %s, snapshots: %u%s%s}\n",
+                   s->copies->manual ? "manual" : "automatic", s->copies->snapshots, together, sync);
     } else if (s->data_wait_ms) {
         buf_str(out, "data: {state: ");
         print_ms(out, s->data_wait_ms);

@@ -84,7 +84,8 @@ static void remove_orphan_bundles(struct container_run *c)
     char *bundles = arena_printf(&c->mem, "%.*s", (int)(strrchr(c->dir, '/') - c->dir), c->dir);
     DIR *d = opendir(bundles);
     for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;) {
-        char *run = arena_printf(&c->mem, "%s/../run/%s", bundles, e->d_name);
+        char *run = arena_printf(&c->mem, "%s/../%s/%s", bundles,
+                                 c->is_tool ? CONTAINER_TOOL_LOCKS : "run", e->d_name);
         struct container_run other = {.control = -1};
         if (e->d_name[0] == '.' || strcmp(e->d_name, strrchr(c->dir, '/') + 1) == 0)
             continue;
@@ -93,6 +94,8 @@ static void remove_orphan_bundles(struct container_run *c)
             continue; /* still running */
         snprintf(other.dir, sizeof other.dir, "%s/%s", bundles, e->d_name);
         remove_bundle(&(struct start){.run = &other, .mem = &c->mem, .id = e->d_name});
+        if (c->is_tool)
+            rundir_remove(run);
         if (lock >= 0)
             close(lock);
     }
@@ -131,11 +134,17 @@ static char *top_layer(const struct start *s)
     return arena_printf(s->mem, "%s/" IMAGES_LINKS "/%" PRIu32, image->dir, image->layers_n - 1);
 }
 
+static char *bundles_path(const struct start *s)
+{
+    return arena_printf(s->mem, "%s/%s", s->data,
+                        s->run->is_tool ? CONTAINER_TOOL_BUNDLES : "boxes");
+}
+
 static int make_bundle(struct start *s)
 {
     struct stat root;
     remove_bundle(s);
-    if (!rundir_make(arena_printf(s->mem, "%s/boxes", s->data), 0700) ||
+    if (!rundir_make(bundles_path(s), 0700) ||
         mkdir(s->run->dir, 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/root", s->run->dir), 0755) != 0 ||
         mkdir(arena_printf(s->mem, "%s/" CONTAINER_ETC, s->run->dir), 0700) != 0 ||
@@ -217,6 +226,17 @@ static int find_user(const struct start *s, const char *root, struct container_u
     return rc != 0 ? CHILD_INVALID : 0;
 }
 
+static int prepare_postgres(const struct start *s, struct container_plan *plan)
+{
+    struct buf why = {0};
+    int rc =
+        postgres_start_prepare(&s->run->postgres, plan, s->run->secrets, s->data, s->mem, &why);
+    if (rc != 0)
+        snprintf(s->why, s->why_size, "%s", buf_cstr(&why));
+    buf_deinit(&why);
+    return rc;
+}
+
 /* Makes everything on this host that the configuration refers to. */
 static int prepare_host_side(const struct start *s, struct container_plan *plan)
 {
@@ -247,7 +267,7 @@ static int prepare_host_side(const struct start *s, struct container_plan *plan)
                            s->mem, s->why, s->why_size);
     if (rc == 0 && !spec->privileged && spec->hardened && !spec->no_apparmor)
         rc = apparmor_ensure_profile(&plan->apparmor, s->why, s->why_size);
-    return rc;
+    return rc != 0 ? rc : prepare_postgres(s, plan);
 }
 
 static int write_config(const struct start *s)
@@ -329,6 +349,16 @@ static int open_streams(struct start *s)
 {
     if ((s->intent->container.tty ? open_terminal(s) : open_pipes(s)) != 0)
         return fail_start(s, CHILD_HOST_ERROR, "cannot open its standard streams");
+    return 0;
+}
+
+static int inherit_streams(struct start *s)
+{
+    s->input = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+    s->output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+    s->errors = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
+    if (s->input < 0 || s->output < 0 || s->errors < 0)
+        return fail_start(s, CHILD_HOST_ERROR, "cannot pass on the standard streams");
     return 0;
 }
 
@@ -479,11 +509,12 @@ static int set_up_container(struct start *s)
 {
     const struct container_spec *spec = &s->intent->container;
     bool is_rehearsal = rehearsal_name_matches(s->intent->service);
-    int rc = wait_for_host_paths(s);
+    bool is_tool = s->run->is_tool;
+    int rc = is_tool ? 0 : wait_for_host_paths(s);
     if (rc == 0 && is_rehearsal)
         rc = check_isolation(s);
     if (rc == 0 && !spec->attached)
-        rc = open_streams(s);
+        rc = is_tool ? inherit_streams(s) : open_streams(s);
     if (rc == 0)
         rc = make_bundle(s);
     if (rc == 0)
@@ -495,7 +526,7 @@ static int set_up_container(struct start *s)
         rc = create_dockerenv(s);
     if (rc == 0)
         rc = write_config(s);
-    if (rc == 0 && !is_rehearsal && !host_paths_record(s->data, s->intent))
+    if (rc == 0 && !is_rehearsal && !is_tool && !host_paths_record(s->data, s->intent))
         rc = fail_start(s, CHILD_HOST_ERROR, "cannot record its host paths");
     if (rc == 0)
         rc = open_control_socket(s);
@@ -503,6 +534,8 @@ static int set_up_container(struct start *s)
         rc = attach_streams(s);
     if (rc == 0)
         rc = run_runc(s, &s->run->pid);
+    if (rc == 0)
+        postgres_start_record(&s->run->postgres, s->run->pid);
     network_close(&s->network);
     if (rc == 0)
         rc = secrets_send_to_container(s->run->secrets, s->run->control, s->why, s->why_size);
@@ -551,7 +584,7 @@ int container_create(struct container_run *c, const char *dir, const struct run_
     int rc = fetch_image(&c->image, &s.fetch, &c->mem, why, why_size);
     if (rc != 0)
         return rc;
-    snprintf(c->dir, sizeof c->dir, "%s/boxes/%s", s.data, s.id);
+    snprintf(c->dir, sizeof c->dir, "%s/%s", bundles_path(&s), s.id);
     rc = set_up_container(&s);
     close_if_open(s.input);
     close_if_open(s.output);
@@ -600,6 +633,7 @@ void container_destroy(struct container_run *c, int64_t *status)
         umount2(arena_printf(&c->mem, "%s/root", c->dir), MNT_DETACH);
         mounts_release(c->dir, &c->mem);
         remove_bundle(&s);
+        postgres_start_finish(&c->postgres);
         remove_orphan_bundles(c);
         close_if_open(c->control);
         close_if_open(c->input);

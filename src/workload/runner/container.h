@@ -16,9 +16,14 @@
 #include "workload/runner/fetch.h"
 #include "workload/runner/files.h"
 #include "workload/runner/output.h"
+#include "workload/runner/postgres_start.h"
 #include "workload/runtime/images.h"
 
 #include <sys/types.h>
+
+/* In DATA, in place of run/ and boxes/ for the containers of once.h, which kithd must not adopt. */
+#define CONTAINER_TOOL_LOCKS   "tool-runs"
+#define CONTAINER_TOOL_BUNDLES "tool-boxes"
 
 struct container_run {
     char dir[PATH_MAX]; /* the bundle; empty if there is no container */
@@ -31,6 +36,8 @@ struct container_run {
     struct image image;
     struct files *files;               /* set by the caller: files to write into the container */
     const struct run_secrets *secrets; /* set by the caller */
+    bool is_tool;                      /* set by the caller: see once.h */
+    struct postgres_run postgres;
     struct arena mem;
 };
 

@@ -23,11 +23,16 @@ kith_runtime_sources = files(
     'outlog_files.c',
     'outlog_reader.c',
     'portmap.c',
+    'postgres_config.c',
+    'postgres_files.c',
+    'postgres_locate.c',
+    'postgres_wal.c',
     'procenv.c',
     'resolv_conf.c',
     'rundir.c',
     'runsecrets.c',
     'storage_layout.c',
+    'wal_mirror.c',
     'writable_files.c',
 )
 kith_runtime_deps = [

@@ -194,6 +194,8 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
         /* Snapshots that a held target adds to a pool are taken before its migration. */
         if (own && next && next->snapshots > all.snapshots)
             all.snapshots = next->snapshots;
+        if (own && own->sync)
+            all.sync = own->sync;
         if (!own || !own->count)
             continue;
         if (!all.count || own->interval_ms < all.interval_ms)

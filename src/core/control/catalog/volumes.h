@@ -107,6 +107,12 @@ struct bytes volume_directory_name(struct bytes dir, struct arena *mem);
 const struct volume *volumes_directory_of(const struct volumes *all,
                                           const struct service_spec *spec);
 
+/* Whether it has `data.sync: postgres`. `spec` may be NULL. */
+static inline bool spec_syncs_postgres(const struct service_spec *spec)
+{
+    return spec && spec->copies && spec->copies->sync == SYNC_ENGINE_POSTGRES;
+}
+
 /* Whether `data.together` ties the volumes of the two services. Either may be NULL. */
 static inline bool specs_keep_data_together(const struct service_spec *a,
                                             const struct service_spec *b)

@@ -7,6 +7,8 @@
 #include "lib/base/copy_limits.h"
 #include "lib/base/volume_names.h"
 
+#include <string.h>
+
 static bool validate_digests(const struct service_spec *spec, struct buf *why)
 {
     for (uint32_t k = 0; k < spec->container.mounts_n && !why->len; k++) {
@@ -129,6 +131,51 @@ static bool validate_copies(const struct service_spec *spec, struct buf *why)
     return !why->len;
 }
 
+/* Later checks find the same settings in a configuration file, and report them. */
+static const char *find_refused_setting(const struct service_spec *spec, struct arena *mem)
+{
+    static const char *const refused[] = {"wal_level=minimal", "max_wal_senders=0", "fsync=off"};
+    size_t count = spec->copies->count ? sizeof(refused) / sizeof(*refused) : 1;
+
+    for (uint32_t k = 0; k < spec->argv_n; k++) {
+        char *word = arena_str(mem, spec->argv[k]);
+
+        for (char *dash = word; (dash = strchr(dash, '-'));)
+            *dash = '_';
+        for (size_t j = 0; j < count; j++) {
+            if (strstr(word, refused[j]))
+                return refused[j];
+        }
+    }
+    return NULL;
+}
+
+static bool validate_sync(const struct service_spec *spec, struct buf *why)
+{
+    struct arena mem = {0};
+    const char *setting = find_refused_setting(spec, &mem);
+
+    arena_deinit(&mem);
+    if (!spec->container.image.len || spec->job.kind != JOB_KIND_NONE)
+        buf_str(why, "data.sync is for a container that runs a PostgreSQL server");
+    else if (!spec_has_volumes(spec))
+        buf_str(why, "data.sync needs the database in a named volume, and it mounts none");
+    else if (spec->count > 1 || spec->scale.max > 1 || spec->every_host)
+        buf_str(why, "data.sync is for one replica, and it has several");
+    else if (spec->copies->together)
+        buf_str(why, "data.sync cannot be combined with data.together: after a failover, the "
+                     "database would be newer than the other volumes");
+    else if (spec->copies->manual)
+        buf_str(why, "data.sync needs `failover: automatic`, because only a majority of the "
+                     "voters can decide to continue without the standby");
+    else if (spec->copies->count && spec->network.mode != NETWORK_MODE_PRIVATE)
+        buf_str(why, "data.sync needs a private network, which encrypts the WAL between hosts: "
+                     "add `networks`, or remove `network_mode`");
+    else if (setting)
+        buf_printf(why, "data.sync cannot work with %s: remove that from the command", setting);
+    return !why->len;
+}
+
 /* Replicas with data directories of their own replicate among themselves, and one that returns with older data can
  * make them lose acknowledged writes. */
 static bool validate_replicas(const struct catalog *c, const struct service_spec *spec,
@@ -222,6 +269,7 @@ bool validate_volumes(const struct catalog *c, const struct apply *request,
             !validate_mounts(c, spec, &new_volumes_n, &err->text) ||
             (spec->backup && !validate_backup(spec, &err->text)) ||
             (spec->copies && !validate_copies(spec, &err->text)) ||
+            (spec_syncs_postgres(spec) && !validate_sync(spec, &err->text)) ||
             !validate_together(c, request, spec, &err->text) ||
             !validate_replicas(c, spec, &err->text)) {
             err->service = spec->name;

@@ -94,6 +94,8 @@ static void start_process(struct context *c, struct turn *t, struct local_instan
     i->launch.ports = i->ports;
     i->launch.ports_n = i->ports_n;
     i->launch.oom_score = memory_pressure_first_score(c, i);
+    i->launch.postgres = (struct postgres_options){.enabled = spec_syncs_postgres(i->spec),
+                                                   .keeps_wal = i->spec->backup != NULL};
     fencing_prepare_start(c, i);
     i->values_hash = spec_vars_hash(&c->catalog, i->spec);
     i->secrets_version = secret_versions_newest(t->state, i->spec);

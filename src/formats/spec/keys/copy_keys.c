@@ -32,6 +32,9 @@ static void refuse_state(struct schema_context *c, const struct schema_key *key,
     schema_refuse(c, key, node->key_at, "cannot be combined with other keys");
 }
 
+static const struct schema_choice engines[] = {{"postgres", SYNC_ENGINE_POSTGRES, false},
+                                               {NULL, 0, false}};
+
 static const struct schema_key keys[] = {
     {"copies", "copies: 1", SCHEMA_U32, FIELD(count), .min = 1, .max = COPIES_MAX},
     {"every", "every: 10s", SCHEMA_DURATION_MS, FIELD(interval_ms), .min = COPIES_EVERY_MIN_MS,
@@ -46,6 +49,7 @@ static const struct schema_key keys[] = {
      .min = COPIES_WAIT_MIN_MS, .max = COPIES_WAIT_MAX_MS},
     {"snapshots", "snapshots: 5", SCHEMA_U32, FIELD(snapshots), .max = SNAPSHOTS_MAX},
     {"together", "together: true", SCHEMA_BOOL, FIELD(together)},
+    {"sync", "sync: postgres", SCHEMA_CHOICE, FIELD(sync), .choices = engines},
     {"state", "state: 1h, without other keys", SCHEMA_CUSTOM, .read = refuse_state},
 };
 const struct schema data_schema = {"data", "data.", keys, SCHEMA_COUNT(keys)};
