@@ -205,6 +205,7 @@ int volume_promote(struct connection *conn, struct change_volume request, bool f
                  (bytes_equal(request.host, before->host) ||
                   bytes_equal_str(request.host, ulid_text(&previous).s));
 
+    request.force = force;
     if (status == KITH_DONE)
         status = force ? change_by_force(conn, request) : request_change(conn, request);
     return status == KITH_DONE && !stays ? await_promotion(conn, request.name, previous) : status;

@@ -80,6 +80,29 @@ static json_t *format_copies(const void *item)
     return value;
 }
 
+static const struct column sync_items[] = {
+    {.name = "protected", .field = "protected"},
+    {.name = "standby", .field = "standby"},
+    {.name = "reason", .field = "reason"},
+};
+static COLUMNS(sync, sync_info);
+
+static json_t *make_sync(const void *item)
+{
+    const struct volume_info *v = item;
+
+    return v->sync ? columns_to_json(&sync_columns, v->sync) : NULL;
+}
+
+static json_t *format_sync(const void *item)
+{
+    const struct sync_info *sync = ((const struct volume_info *)item)->sync;
+
+    if (!sync || !sync->is_protected)
+        return json_string(sync ? "no" : "");
+    return json_sprintf("by " BYTES_FMT, BYTES_ARG(sync->standby));
+}
+
 static const struct column volume_items[] = {
     {.name = "name", .title = "NAME", .field = "name"},
     {.name = "id", .title = "ID", .wide = true, .field = "id"},
@@ -97,6 +120,8 @@ static const struct column volume_items[] = {
     {.name = "realm_copy", .as = COLUMN_COMPUTED, .make = make_realm_copy},
     {.name = "copies_wanted", .field = "copies_wanted"},
     {.name = "failover", .title = "FAILOVER", .optional = true, .field = "failover"},
+    {.name = "sync", .as = COLUMN_COMPUTED, .make = make_sync},
+    {.title = "PROTECTED", .optional = true, .as = COLUMN_COMPUTED, .make = format_sync},
     {.name = "aside", .title = "ASIDE", .optional = true, .field = "aside"},
     {.name = "lost_writes", .field = "lost_writes", .as = COLUMN_ROWS, .rows = &incident_columns},
     {.name = "fallback", .title = "FALLBACK", .optional = true, .field = "fallback"},

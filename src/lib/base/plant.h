@@ -35,6 +35,15 @@ enum kith_plant {
     PLANT_RELEASE_COLLECTED,       /* the versions of a protected release go with their service */
     PLANT_NO_RELEASE_DEADLINE,     /* a release that makes no progress never ends */
     PLANT_TARGET_SERVES,           /* routes and ports follow a version that awaits its migration */
+    /* The faults of synchronous replication, for test/unit/core/control/storage/test_sync_seeds.c. */
+    PLANT_SYNC_SNAPSHOT_ONLY,   /* a promotion ignores the received WAL */
+    PLANT_SYNC_RECORD_IGNORED,  /* a standby is promoted although the record does not name it */
+    PLANT_SYNC_ALONE_UNDECIDED, /* the gate is removed without a decision */
+    PLANT_SYNC_START_UNDECIDED, /* the server starts without a decision */
+    PLANT_SYNC_NO_BARRIER,      /* the standby is recorded before commits wait for it */
+    PLANT_SYNC_OLD_SNAPSHOT,    /* a snapshot from before the barrier counts for the session */
+    PLANT_SYNC_NO_SEAL,         /* a standby that has rebooted is promoted */
+    PLANT_SYNC_NO_PROBE,        /* a home with a failed disk goes alone */
 };
 
 #ifdef KITH_PLANT

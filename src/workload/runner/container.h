@@ -21,10 +21,6 @@
 
 #include <sys/types.h>
 
-/* In DATA, in place of run/ and boxes/ for the containers of once.h, which kithd must not adopt. */
-#define CONTAINER_TOOL_LOCKS   "tool-runs"
-#define CONTAINER_TOOL_BUNDLES "tool-boxes"
-
 struct container_run {
     char dir[PATH_MAX]; /* the bundle; empty if there is no container */
     int control;        /* to kith-init, see workload/runtime/init_call.h */

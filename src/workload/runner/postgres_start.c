@@ -31,9 +31,9 @@ static const char *make_pool_path(const char *data, const char *target, struct a
 static void move_back(const char *data, const char *volume, struct arena *mem)
 {
     struct buf why = {0};
-    struct postgres_wal wal = {.data = data, .mem = mem, .why = &why};
+    struct postgres_wal wal = {.data = data, .mem = mem, .why = &why, .volume = -1};
 
-    if (postgres_wal_open(&wal, volume))
+    if (postgres_wal_has_layout(volume, mem) && postgres_wal_open(&wal, volume))
         (void)postgres_wal_move_back(&wal);
     postgres_wal_close(&wal);
     buf_deinit(&why);

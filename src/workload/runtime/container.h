@@ -21,6 +21,10 @@
 #define CONTAINER_WRITABLE   "writable" /* below DATA: the layers that outlast a run, by instance */
 #define CONTAINER_GROUPS_MAX 64
 
+/* In DATA, in place of run/ and boxes/ for the containers of `kith-run once`, which kithd must not adopt. */
+#define CONTAINER_TOOL_LOCKS   "tool-runs"
+#define CONTAINER_TOOL_BUNDLES "tool-boxes"
+
 struct container_user {
     uid_t uid;
     gid_t gid;

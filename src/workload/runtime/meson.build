@@ -32,7 +32,9 @@ kith_runtime_sources = files(
     'rundir.c',
     'runsecrets.c',
     'storage_layout.c',
+    'wal_merge.c',
     'wal_mirror.c',
+    'wal_records.c',
     'writable_files.c',
 )
 kith_runtime_deps = [

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -79,7 +80,6 @@ static bool replace_file(int dir, const char *name, int original, struct bytes t
 {
     struct stat before, now;
 
-    (void)unlinkat(dir, DRAFT, 0);
     int fd = openat(dir, DRAFT, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     bool ok = fd >= 0 && fstat(original, &before) == 0 &&
               fchown(fd, before.st_uid, before.st_gid) == 0 &&
@@ -121,11 +121,14 @@ static bool edit_once(int pgdata, enum postgres_line which, const char *value, b
 
 static bool edit_file(int pgdata, enum postgres_line which, const char *value, bool in_place)
 {
-    for (int attempt = 1; !edit_once(pgdata, which, value, in_place); attempt++) {
-        if (errno != EAGAIN || attempt == EDIT_ATTEMPTS)
-            return false;
-    }
-    return true;
+    int lock = openat(pgdata, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool ok = lock >= 0 && flock(lock, LOCK_EX) == 0;
+
+    if (ok) /* an editor was killed */
+        (void)unlinkat(pgdata, DRAFT, 0);
+    for (int attempt = 1; ok && !edit_once(pgdata, which, value, in_place); attempt++)
+        ok = errno == EAGAIN && attempt < EDIT_ATTEMPTS;
+    return close_after(lock, ok);
 }
 
 bool postgres_config_add(int pgdata, enum postgres_line line, const char *session)
@@ -140,7 +143,6 @@ bool postgres_config_remove(int pgdata, enum postgres_line line)
 
 bool postgres_config_remove_all(int pgdata, bool in_place)
 {
-    (void)unlinkat(pgdata, DRAFT, 0);
     return edit_file(pgdata, POSTGRES_LINE_GATE, /* value= */ NULL, in_place) &&
            edit_file(pgdata, POSTGRES_LINE_WAL_KEEP, /* value= */ NULL, in_place) &&
            edit_file(pgdata, POSTGRES_LINE_HBA, /* value= */ NULL, in_place);

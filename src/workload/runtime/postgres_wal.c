@@ -85,15 +85,20 @@ static bool is_valid_name(struct bytes name)
     return name.len && name.data[0] != '.' && !memchr(name.data, '/', name.len);
 }
 
-bool postgres_wal_open(struct postgres_wal *w, const char *path)
+bool postgres_wal_has_layout(const char *path, struct arena *mem)
+{
+    return access(arena_printf(mem, "%s/" LAYOUT, path), F_OK) == 0;
+}
+
+static bool open_volume(struct postgres_wal *w, const char *path, bool locks)
 {
     struct buf encoded = {0};
     struct wire_error err;
 
     w->has_layout = false;
     w->volume = open(path, DIRECTORY);
-    if (w->volume < 0 || flock(w->volume, LOCK_EX) != 0)
-        return fail_wal(w, arena_printf(w->mem, "lock %s", path));
+    if (w->volume < 0 || (locks && flock(w->volume, LOCK_EX) != 0))
+        return fail_wal(w, arena_printf(w->mem, "open %s", path));
     int rc = file_read(&encoded, path_in(w, w->volume, LAYOUT), LAYOUT_MAX);
 
     w->has_layout = rc == 0 &&
@@ -104,6 +109,16 @@ bool postgres_wal_open(struct postgres_wal *w, const char *path)
     errno = rc < 0 ? -rc : EBADMSG;
     return w->has_layout || rc == FILE_ABSENT ||
            fail_wal(w, arena_printf(w->mem, "read %s/" LAYOUT, path));
+}
+
+bool postgres_wal_open(struct postgres_wal *w, const char *path)
+{
+    return open_volume(w, path, /* locks= */ true);
+}
+
+bool postgres_wal_peek(struct postgres_wal *w, const char *path)
+{
+    return open_volume(w, path, /* locks= */ false);
 }
 
 void postgres_wal_close(struct postgres_wal *w)

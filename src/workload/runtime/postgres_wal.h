@@ -37,6 +37,9 @@ struct postgres_wal {
 
 /* Waits for the lock of the volume whose directory is `path`, and reads its layout. Close it also after a failure. */
 bool postgres_wal_open(struct postgres_wal *w, const char *path);
+/* The same without the lock, for a caller that changes neither the layout nor the mirror. */
+bool postgres_wal_peek(struct postgres_wal *w, const char *path);
+bool postgres_wal_has_layout(const char *path, struct arena *mem);
 void postgres_wal_close(struct postgres_wal *w);
 /* Opens the data directory at `pgdata` in the directory of a volume, or of its snapshot. Returns -1 with errno. */
 int postgres_wal_open_pgdata(int volume, struct bytes pgdata, struct arena *mem);

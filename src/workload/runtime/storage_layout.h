@@ -39,9 +39,11 @@ void storage_restrict_modes(const char *data);
  *         SET/older-SNAPSHOT/ID/    an older snapshot of a standby (workload/storage/pool_older.h)
  *         SET/checksums             only in a plain pool (workload/storage/pool_verify.h)
  *         SET/incoming/             a snapshot that is being received
+ *         SET/sealing/              a snapshot that is getting its WAL (workload/storage/pool_wal.h)
  *         SET/mirror/, SET/draft/   only in a plain pool (workload/storage/pool_plain.h),
  *                                   which has the file .plain
  *         replaced/REQUEST.SLOT/    the data that a restore has replaced
+ *     DATA/data/_wal/               outside the pool: see postgres_wal.h and workload/storage/sync_received.h
  *     DATA/data/_volumes/ID         on the home, a symbolic link to the volume in the pool
  *     DATA/data/SERVICE/0           the same for a data directory
  *

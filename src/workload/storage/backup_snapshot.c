@@ -3,6 +3,7 @@
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/local_copy.h"
 #include "workload/storage/pool.h"
+#include "workload/storage/pool_wal.h"
 #include "workload/storage/subprocess.h"
 
 #include <inttypes.h>
@@ -81,7 +82,7 @@ bool backup_snapshot_take(struct backup_job *job)
     if (!live)
         return backup_job_fail(job, "the data have left the pool meanwhile");
     if (!pool_open(&pool, job, /* create= */ false) || !pool_reserve(&pool, 0, &warning) ||
-        !pool_subvolume_snapshot(&pool, live, path, /* read_only= */ false))
+        !pool_wal_snapshot(&pool, live, path, /* read_only= */ false))
         return false;
     if (gather_parts(job, path) && touch_recent_files(job, began_s))
         return true;

@@ -4,6 +4,7 @@
 #include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/local_copy.h"
+#include "workload/storage/pool_wal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -151,7 +152,11 @@ bool pool_convert_switch(struct pool_set *s)
     const char *staged = pool_set_volume_path(s, &s->order->volume, STAGED);
 
     if (!is_converted(s)) {
-        if (!copy_volume(s, &(struct local_copy_pass){.strict = true}) || !stage_copy(s, staged))
+        bool is_named = strcmp(path, storage_volume_path(&s->job->mem, s->job->data,
+                                                         &s->order->volume, (struct bytes){0})) == 0;
+
+        if ((is_named && !pool_wal_move_back(s->job, path)) ||
+            !copy_volume(s, &(struct local_copy_pass){.strict = true}) || !stage_copy(s, staged))
             return false;
         lineage_unbind(path, &s->order->volume);
         if (renameat2(AT_FDCWD, staged, AT_FDCWD, path, RENAME_EXCHANGE) != 0)

@@ -15,8 +15,7 @@
 #define FREE_MIN   (UINT64_C(16) << 20)
 #define GROWTH_MIN (UINT64_C(64) << 20)
 
-/* Returns 0 or errno. */
-static int write_block(const char *directory)
+int pool_probe_write(const char *directory)
 {
     static const char block[4096] = "probe";
     int fd = open(directory, O_WRONLY | O_TMPFILE | O_CLOEXEC, 0600);
@@ -55,7 +54,7 @@ static int write_once(struct findings *p, const char *directory)
 {
     if (p->has_written)
         return p->write_error;
-    p->write_error = write_block(directory);
+    p->write_error = pool_probe_write(directory);
     p->has_written = p->write_error != ENOENT;
     struct disk_space pool = disk_measure(directory);
 

@@ -7,5 +7,7 @@
 /* A problem of the disk is the result's `fault`, and no failure of the task. While the pool is mounted this takes no
  * lock, so that another task cannot make the disk appear hung. */
 bool pool_probe_run(struct pool_set *s);
+/* Writes a block to the disk of the directory. Returns 0 or an errno. */
+int pool_probe_write(const char *directory);
 
 #endif

@@ -7,6 +7,7 @@
 #include "workload/storage/pool_changes.h"
 #include "workload/storage/pool_older.h"
 #include "workload/storage/pool_plain.h"
+#include "workload/storage/pool_wal.h"
 #include "workload/storage/tree_scan.h"
 
 #include <errno.h>
@@ -49,6 +50,7 @@ bool pool_set_run_batch(struct pool_set *s, void (*run)(struct pool_set *one, vo
     struct bytes *results = arena_array(mem, s->order->batch_n + 1, sizeof(*results));
 
     s->result.batch = results;
+    s->result.batch_n = 0;
     for (uint32_t k = 0; k < s->order->batch_n; k++) {
         struct pool_order order;
         struct pool_set one = {.pool = s->pool, .job = s->job, .order = &order};
@@ -267,6 +269,7 @@ void pool_set_prune_snapshots(struct pool_set *s)
 bool pool_set_drop_mirror(struct pool_set *s)
 {
     return pool_subvolume_delete(&s->pool, pool_set_path(s, POOL_PLAIN_MIRROR)) &&
+           pool_subvolume_delete(&s->pool, pool_set_path(s, POOL_SEALING)) &&
            backup_job_remove(s->job, pool_set_path(s, POOL_PLAIN_DRAFT));
 }
 
@@ -333,14 +336,15 @@ bool pool_set_prune_generations(struct pool_set *s)
         bool may_have_writes =
             strcmp(live, pool_set_live_path(s, &s->order->superseded)) != 0 && has_data(s, live);
 
-        if (may_have_writes && !is_unchanged(s, live)) {
+        if (may_have_writes && !(pool_wal_settle(s->job, live) && is_unchanged(s, live))) {
             report_retained(s, live);
             continue;
         }
         if (may_have_writes)
             (void)ulid_parse(&s->result.unchanged_generation,
                              bytes_str(all.items[i].name + strlen(POOL_LIVE)));
-        if (!pool_subvolume_delete(&s->pool, live))
+        if (!pool_wal_delete(s->job, live, /* volume= */ NULL) ||
+            !pool_subvolume_delete(&s->pool, live))
             return false;
     }
     return true;

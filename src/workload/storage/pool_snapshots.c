@@ -3,6 +3,7 @@
 #include "core/wire/text.h"
 #include "lib/os/file.h"
 #include "workload/storage/pool_set.h"
+#include "workload/storage/pool_wal.h"
 #include "workload/storage/subprocess.h"
 
 #include <errno.h>
@@ -72,7 +73,7 @@ static bool create_snapshot(struct snapshot_task *s)
 
     return pool_reserve(&s->pool, 0, &warning) && backup_job_mkdir(s->job, s->saved) &&
            pool_subvolume_delete(&s->pool, path) &&
-           pool_subvolume_snapshot(&s->pool, s->live, path, /* read_only= */ true);
+           pool_wal_snapshot(&s->pool, s->live, path, /* read_only= */ true);
 }
 
 static bool copy_to_staged(struct snapshot_task *s, const struct backup_entry *entry)
@@ -109,6 +110,7 @@ static bool match_volumes(struct snapshot_task *s)
 static bool restore_snapshot(struct snapshot_task *s)
 {
     s->pool.writers_stopped = true;
+    pool_wal_abandon_all(s->job, s->live);
     return create_snapshot(s) &&
            pool_subvolume_snapshot(&s->pool, snapshot_path(s, &s->order->source), s->staged,
                                    /* read_only= */ false) &&

@@ -13,6 +13,9 @@
 #include "workload/storage/pool_set.h"
 #include "workload/storage/pool_transfer.h"
 #include "workload/storage/pool_verify.h"
+#include "workload/storage/pool_wal.h"
+#include "workload/storage/sync_received.h"
+#include "workload/storage/sync_server.h"
 
 #include <errno.h>
 #include <string.h>
@@ -108,6 +111,26 @@ static uint32_t list_snapshots(struct pool_set *s, const struct ulid **ret)
     return n;
 }
 
+/* After a failover without loss, the generation appears only with the received WAL. */
+static bool create_generation(struct pool_set *s, const char *live)
+{
+    const char *base = pool_set_snapshot_path(s, &s->order->snapshot.id);
+    const char *draft = pool_set_path(s, POOL_SEALING);
+
+    if (ulid_is_zero(&s->order->sync.offer.session))
+        return pool_subvolume_snapshot(&s->pool, base, live, /* read_only= */ false);
+    return pool_subvolume_delete(&s->pool, draft) &&
+           pool_subvolume_snapshot(&s->pool, base, draft, /* read_only= */ false) &&
+           sync_received_merge(s, draft) && backup_job_rename(s->job, draft, live);
+}
+
+/* The generation must be on disk before the only other copy of its WAL is deleted. */
+static bool discard_received(struct pool_set *s)
+{
+    return (ulid_is_zero(&s->order->sync.offer.session) || backup_job_sync(s->job, s->directory)) &&
+           sync_received_discard(s, /* except= */ NULL);
+}
+
 static bool open_set(struct pool_set *s)
 {
     const struct pool_order *order = s->order;
@@ -119,12 +142,9 @@ static bool open_set(struct pool_set *s)
 
     if (is_new_generation && ulid_is_zero(&order->snapshot.id))
         return backup_job_fail(s->job, "%s is missing", live);
-    if (is_new_generation &&
-        !(pool_set_reserve(s, 0) &&
-          pool_subvolume_snapshot(&s->pool, pool_set_snapshot_path(s, &order->snapshot.id), live,
-                                  /* read_only= */ false)))
+    if (is_new_generation && !(pool_set_reserve(s, 0) && create_generation(s, live)))
         return false;
-    if (!pool_set_allow_traversal(s))
+    if (!discard_received(s) || !pool_set_allow_traversal(s))
         return false;
     for (uint32_t k = 0; k < order->directories_n; k++) {
         struct bytes name = order->directories[k].name;
@@ -199,11 +219,18 @@ static bool take_snapshot(struct pool_set *s)
         backup_job_mkdir(s->job, pool_set_path(s, "snap")) &&
         backup_job_mkdir(s->job, pool_set_path(s, "snap/%s", ulid_text(&order->snapshot.id).s)) &&
         (access(snapshot, F_OK) == 0 ||
-         pool_subvolume_snapshot(&s->pool, live, snapshot, /* read_only= */ true));
+         pool_wal_snapshot(&s->pool, live, snapshot, /* read_only= */ true));
 
     s->result.snapshot.ancestors_n = list_snapshots(s, &s->result.snapshot.ancestors);
     pool_changes_describe_snapshot(s);
     return taken;
+}
+
+static void mirror_wal(struct pool_set *s, void *arg)
+{
+    bool *has_failed = arg;
+
+    *has_failed |= !pool_wal_update(s->job, pool_set_live_path(s, &s->order->generation));
 }
 
 static void compare_set(struct pool_set *s, void *arg)
@@ -215,14 +242,28 @@ static void compare_set(struct pool_set *s, void *arg)
 /* Whatever is wrong, the snapshots that follow a failure report it. */
 static bool compare_sets(struct pool_set *s)
 {
-    return pool_set_reserve(s, 0) && !s->result.warning.len && pool_changes_sync(&s->pool) &&
-           pool_set_run_batch(s, compare_set, /* arg= */ NULL);
+    bool has_failed = false;
+
+    if (!pool_set_reserve(s, 0) || s->result.warning.len ||
+        !pool_set_run_batch(s, mirror_wal, &has_failed) || has_failed)
+        return false;
+    return pool_changes_sync(&s->pool) && pool_set_run_batch(s, compare_set, /* arg= */ NULL);
+}
+
+/* These run beside the other tasks of the set, and some for as long as the database does. */
+static bool run_sync_step(struct pool_set *s)
+{
+    s->directory = arena_printf(&s->job->mem, "%s/data/" POOL_DIRECTORY "/%s", s->job->data,
+                                ulid_text(&s->order->set).s);
+    return s->order->sync.step <= SYNC_STEP_WATCH ? sync_server_run(s) : sync_received_run(s);
 }
 
 /* ---- deleting ---- */
 
 static bool drop_set(struct pool_set *s)
 {
+    if (!sync_received_discard(s, /* except= */ NULL))
+        return false;
     if (access(s->directory, F_OK) == 0) {
         if (!pool_set_lock(s, /* create= */ false) || !pool_transfer_discard(s) ||
             !pool_set_prune_generations(s))
@@ -254,7 +295,7 @@ static bool remove_from_generation(struct pool_set *s, const char *live)
         if (strstr(all.items[i].name, ulid_text(&s->order->volume).s))
             ok = backup_job_remove(s->job, all.items[i].path);
     }
-    return ok;
+    return ok && pool_wal_delete(s->job, live, &s->order->volume);
 }
 
 static bool remove_volume(struct pool_set *s)
@@ -301,6 +342,7 @@ static const struct {
     [POOL_TASK_SHRINK] = {shrink_pool, SUCCEEDS},
     [POOL_TASK_PROBE] = {pool_probe_run, RUNS},
     [POOL_TASK_COMPARE] = {compare_sets, FAILS},
+    [POOL_TASK_SYNC] = {run_sync_step, RUNS},
 };
 
 static bool run_task(struct pool_set *s)

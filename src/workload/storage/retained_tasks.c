@@ -6,6 +6,7 @@
 #include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_set.h"
+#include "workload/storage/pool_wal.h"
 #include "workload/storage/retained_scan.h"
 #include "workload/storage/subprocess.h"
 
@@ -119,6 +120,8 @@ bool retained_prepare_target(struct backup_job *job, const struct data_ref *targ
     if (!path || !retained_check_target(job, target))
         return false;
     lineage_make_parents(path);
+    if (!target->directory.len)
+        pool_wal_abandon(job, path);
     return target->directory.len || backup_job_mkdir(job, path);
 }
 

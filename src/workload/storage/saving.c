@@ -9,6 +9,7 @@
 #include "workload/storage/expiry.h"
 #include "workload/storage/local_copy.h"
 #include "workload/storage/pausing.h"
+#include "workload/storage/pool_wal.h"
 #include "workload/storage/restic.h"
 #include "workload/storage/secrets_file.h"
 
@@ -89,11 +90,15 @@ static bool run_before_hook(struct backup_job *job)
                                           subprocess_reason(&command, &job->mem));
 }
 
+static bool copy_running(struct backup_job *job)
+{
+    return local_copy_update(job, /* strict= */ true);
+}
+
 bool saving_prepare(struct backup_job *job)
 {
     struct restic_snapshots all;
     struct restic r;
-    bool is_last = !job->order.pause_ms;
 
     if (!backup_snapshot_delete(job, job->order.workspace) || !restic_open(&r, job) ||
         !open_or_create(&r, &all) || !backup_history_plan(job, &all) || !expiry_prepare(job, &all))
@@ -106,16 +111,24 @@ bool saving_prepare(struct backup_job *job)
         return local_copy_remove(job) && backup_snapshot_take(job);
     kith_time began_us = clock_now_us();
 
-    return local_copy_update(job, is_last) &&
-           (is_last || clock_now_us() - began_us < SLOW_PASS_US || local_copy_update(job, is_last));
+    if (!job->order.pause_ms)
+        return pool_wal_copy_parts(job, copy_running);
+    return local_copy_update(job, /* strict= */ false) &&
+           (clock_now_us() - began_us < SLOW_PASS_US ||
+            local_copy_update(job, /* strict= */ false));
 }
 
-bool saving_capture(struct backup_job *job)
+static bool copy_paused(struct backup_job *job)
 {
     struct pausing pause;
     bool copied = pausing_begin(&pause, job) && local_copy_complete(job);
 
     return pausing_end(&pause, job) && copied;
+}
+
+bool saving_capture(struct backup_job *job)
+{
+    return pool_wal_copy_parts(job, copy_paused);
 }
 
 /* ---- upload ---- */

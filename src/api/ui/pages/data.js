@@ -12,7 +12,7 @@ import {size, span} from "./words.js";
  * @typedef {{host: string, up: boolean, time: string | null, age_ms: number | null}} Copy
  * @typedef {{name: string, host: string, state: string, bytes: number, backup: string | null, copies: Copy[], copies_wanted: number,
  *     failover: string, aside: string[], services: string[], problem: string, note: string, stack: string,
- *     lost_writes: {text: string}[]}} Volume
+ *     lost_writes: {text: string}[], sync?: {protected: boolean, standby: string}}} Volume
  * @typedef {{service: string, slot: string, host: string, state: string, saved: string | null, message: string,
  *     outcome: string, result: string}} Backup
  */
@@ -31,6 +31,11 @@ function copy(c) {
     return h("div", null, hostLink(c.host), c.age_ms === null ? ": no copy yet" : `: ${span(c.age_ms)} old`, c.up ? null : ", host down");
 }
 
+/** @param {NonNullable<Volume["sync"]>} sync */
+function protection(sync) {
+    return h("div", null, sync.protected ? [state("good", "protected"), " by ", hostLink(sync.standby)] : state("bad", "unprotected"));
+}
+
 /** @param {Volume[]} all */
 export function volumesTable(all) {
     return sheet("Volumes", all, {
@@ -40,7 +45,7 @@ export function volumesTable(all) {
         Size: (v) => v.bytes ? size(v.bytes) : "–",
         "Standby copies": (v) => [v.copies.length ? v.copies.map(copy) : "none",
             v.aside.length ? h("div", {class: "quiet"}, "Data from before a failover are kept on ", said(v.aside.join(", "))) : null],
-        Failover: (v) => v.failover || "–",
+        Failover: (v) => [v.failover || "–", v.sync ? protection(v.sync) : null],
         "Last backup": (v) => v.backup ? when(v.backup) : "none",
         Services: (v) => v.services.length ? v.services.map((/** @type {string} */ name) => h("div", null, serviceLink(name))) : "–",
     });

@@ -4,12 +4,14 @@
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/standbys.h"
+#include "core/control/catalog/sync_status.h"
 #include "core/control/catalog/volume_sizes.h"
 #include "core/state/cluster_time.h"
 #include "core/state/restore.h"
 #include "core/wire/fault_text.h"
 #include "core/wire/text.h"
 #include "lib/base/copy_limits.h"
+#include "lib/base/plant.h"
 
 #include <string.h>
 
@@ -102,6 +104,8 @@ bool copy_status_may_home_return(const struct catalog *c, const struct turn *t,
 {
     const struct lost_host *lost = lost_hosts_find(c->lost_hosts, &v->home);
 
+    if (!v->pool.policy.failover_wait_ms && sync_status_is_lossless(c, v, &v->pool.sync.standby))
+        return false;
     if (!node_is_alive(c, &v->home))
         return lost && !lost->silent && !lost->address_reused;
     if (stalled_nodes_has(&c->stalled_nodes, c->members, &v->home))
@@ -168,6 +172,11 @@ bool copy_status_find_best(const struct catalog *c, const struct turn *t, const 
     struct arena mem = {0};
     bool found = false;
 
+    if (sync_status_has_commits(c, v, &v->pool.sync.standby) &&
+        copy_status_can_serve(c, t, v, &v->pool.sync.standby)) {
+        *ret = v->pool.sync.standby;
+        return true;
+    }
     for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
         const struct ulid *node = &v->pool.standbys[k];
         struct copy_row own = copy_row_of(t->state, node, &v->pool.set, &mem);
@@ -251,7 +260,8 @@ struct lost_writes copy_status_find_loss(const struct catalog *c, const struct t
 
     loss.generation = v->pool.generation;
     loss.node = v->home;
-    if (has_last_pass(c, v, &home) && ulid_equal(&copy.id, &home.snapshot.id))
+    if (sync_status_is_lossless(c, v, standby) ||
+        (has_last_pass(c, v, &home) && ulid_equal(&copy.id, &home.snapshot.id)))
         loss.from_ms = loss.until_ms;
     else if (loss.from_ms && span_ms && !copy_status_find_ahead(c, v))
         loss.until_ms = loss.from_ms + (int64_t)span_ms;
@@ -297,6 +307,8 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
 
     if (copy_is_damaged(&best))
         return "every copy on a live host is damaged";
+    if (sync_status_is_lossless(c, v, ret) && !copy_is_before_restore(&home, &copy))
+        return NULL;
     /* A promoted host that could not open its copy has added nothing to it. */
     bool has_never_served = home.fault.len && ulid_is_zero(&home.gap.before) &&
                             ulid_equal(&home.snapshot.id, &v->pool.base) &&
@@ -327,7 +339,7 @@ static bool has_active_service(const struct catalog *c, const struct volume *v, 
     return false;
 }
 
-const char *copy_status_why_no_failover(const struct catalog *c, const struct turn *t,
+const char *copy_status_why_no_handover(const struct catalog *c, const struct turn *t,
                                         const struct volume *v, struct ulid *ret, struct arena *mem)
 {
     const char *defect = find_copy_defect(c, t, v, ret, mem);
@@ -361,6 +373,26 @@ const char *copy_status_why_no_failover(const struct catalog *c, const struct tu
                : "no running service needs it, and its host may have newer data";
 }
 
+static const char *explain_unprotected(const struct catalog *c, const struct volume *v,
+                                       struct arena *mem)
+{
+    const char *why = sync_status_applies(v) ? sync_status_why_unprotected(c, v, mem) : NULL;
+
+    return why ? arena_printf(mem, "the database is unprotected (%s)", why) : NULL;
+}
+
+const char *copy_status_why_no_failover(const struct catalog *c, const struct turn *t,
+                                        const struct volume *v, struct ulid *ret, struct arena *mem)
+{
+    const char *why = copy_status_why_no_handover(c, t, v, ret, mem);
+
+    if (why || !sync_status_applies(v) || sync_status_has_commits(c, v, ret) ||
+        PLANTED(PLANT_SYNC_RECORD_IGNORED))
+        return why;
+    why = explain_unprotected(c, v, mem);
+    return why ? why : "its synchronous standby cannot take over";
+}
+
 static bool is_host_working(const struct catalog *c, const struct turn *t, const struct volume *v,
                             const struct ulid *node, struct arena *mem)
 {
@@ -372,6 +404,8 @@ bool copy_status_awaits_first(const struct catalog *c, const struct turn *t, con
 {
     struct ulid best;
 
+    if (sync_status_is_admitting(c, v, mem) && is_host_working(c, t, v, &v->home, mem))
+        return true;
     if (!ulid_is_zero(&v->pool.base) || !is_host_working(c, t, v, &v->home, mem) ||
         copy_status_find_best(c, t, v, &best))
         return false;
@@ -562,7 +596,11 @@ static const char *find_problem(const struct volume_info *info, const struct cat
                             BYTES_ARG(v->name));
     if (error.len)
         return arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(info->host), BYTES_ARG(error));
+    const char *unprotected = explain_unprotected(c, v, mem);
+
     why = find_standby_problem(info, v, mem);
+    if (unprotected)
+        return why ? arena_printf(mem, "the database is unprotected: %s", why) : unprotected;
     return why ? why : find_copy_defect(c, t, v, &best, mem);
 }
 
@@ -573,6 +611,25 @@ static bool was_pool_full(const struct turn *t, const struct volume *v, struct a
         volume_is_pooled(v) ? copy_row_of(t->state, &v->home, &v->pool.set, mem).full_ms : 0;
 
     return full_ms && full_ms >= t->wall_us / KITH_MS - POOL_FULL_REPORT_MS;
+}
+
+static const struct sync_info *describe_sync(const struct catalog *c, const struct volume *v,
+                                             struct arena *mem)
+{
+    const struct sync_record *record = &v->pool.sync;
+    const struct volume *database = volumes_get(&c->volumes, &record->volume);
+
+    if (!sync_status_applies(v) || (database && database != v && copy_set_has(v, database)))
+        return NULL;
+    struct sync_info *info = arena_alloc(mem, sizeof(*info));
+    const char *why = sync_status_why_unprotected(c, v, mem);
+
+    info->is_protected = !why;
+    if (why)
+        info->reason = wire_text_clip(bytes_str(why), SYNC_INFO_REASON_MAX);
+    else
+        info->standby = node_name(c, &record->standby);
+    return info;
 }
 
 void copy_status_assess(struct volume_info *info, const struct catalog *c, const struct turn *t,
@@ -587,12 +644,14 @@ void copy_status_assess(struct volume_info *info, const struct catalog *c, const
     if (volume_is_pooled(v))
         info->set = v->pool.set;
     if (volume_is_pooled(v) && !wanted && !v->pool.policy.count) { /* snapshots only */
-        struct bytes error = copy_row_of(t->state, &v->home, &v->pool.set, mem).error;
+        struct copy_row home = copy_row_of(t->state, &v->home, &v->pool.set, mem);
+        struct bytes error = home.error.len ? home.error : home.sync.error;
 
         problem = error.len ? arena_str(mem, error) : NULL;
     } else if (volume_is_pooled(v)) {
         info->copies_wanted = wanted ? wanted : v->pool.policy.count;
         info->failover = bytes_str(v->pool.fencing == VOLUME_FENCING_ON ? "automatic" : "manual");
+        info->sync = describe_sync(c, v, mem);
         describe_hosts(info, c, t, v, mem);
         describe_fallback(info, c, t, v, mem);
         problem = find_problem(info, c, t, v, mem);

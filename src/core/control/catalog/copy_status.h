@@ -18,7 +18,7 @@ const char *copy_status_find_home_fault(const struct catalog *c, const struct vo
 /* Whether the home is down, or has such a fault. */
 bool copy_status_has_home_failed(const struct catalog *c, const struct volume *v);
 /* For a home that has failed: whether it may soon serve again, because its kernel responds, or because its disk only
- * hangs or is full. */
+ * hangs or is full. That is not worth a wait if a failover loses nothing, unless `failover_wait` is set. */
 bool copy_status_may_home_return(const struct catalog *c, const struct turn *t,
                                  const struct volume *v);
 /* How long a standby then waits for it (storage/copy_failover.h). */
@@ -33,7 +33,8 @@ bool copy_status_home_lacks_set(const struct catalog *c, const struct volume *v)
 /* Returns whether `node` is a live standby with a working disk and a copy of the whole set. */
 bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const struct volume *v,
                            const struct ulid *node);
-/* Finds the standby with the newest copy among those that can serve. Returns false if there is none. */
+/* Finds the synchronous standby, or else the one with the newest copy, among those that can serve. Returns false if
+ * there is none. */
 bool copy_status_find_best(const struct catalog *c, const struct turn *t, const struct volume *v,
                            struct ulid *ret);
 /* Returns why no standby would take over automatically if the home were down now, in `mem`. Returns NULL if *ret
@@ -41,8 +42,12 @@ bool copy_status_find_best(const struct catalog *c, const struct turn *t, const 
 const char *copy_status_why_no_failover(const struct catalog *c, const struct turn *t,
                                         const struct volume *v, struct ulid *ret,
                                         struct arena *mem);
-/* Whether the first copy of the set is on its way. False if a host that it needs is down or reports an error, and
- * after a failover. */
+/* The same for a home that shuts down, which needs no synchronous standby, because it sends its last changes. */
+const char *copy_status_why_no_handover(const struct catalog *c, const struct turn *t,
+                                        const struct volume *v, struct ulid *ret,
+                                        struct arena *mem);
+/* Whether the first copy of the set is on its way, or the admission of a synchronous standby. False if a host that it
+ * needs is down or reports an error. A copy after a failover does not count. */
 bool copy_status_awaits_first(const struct catalog *c, const struct turn *t, const struct volume *v,
                               struct arena *mem);
 

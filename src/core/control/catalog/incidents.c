@@ -76,6 +76,14 @@ void incidents_record(struct turn *t, const struct ulid *volume, const struct lo
         (void)write_row(t, prefix, volume, loss);
 }
 
+bool incidents_has_thaw(const struct state *state, const struct ulid *volume,
+                        const struct ulid *generation)
+{
+    struct lost_writes loss = {.generation = *generation, .thawed = true};
+
+    return has_row(state, RECORD, volume, &loss) || has_row(state, CLOSURE, volume, &loss);
+}
+
 int incidents_close(struct turn *t, const struct ulid *volume, const struct ulid *generation)
 {
     struct lost_writes loss;

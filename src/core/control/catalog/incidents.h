@@ -34,6 +34,9 @@ const char *incidents_describe(const struct catalog *c, const struct incident *i
 
 /* Does nothing if the loss has been recorded. A loss without a time span is recorded as closed. */
 void incidents_record(struct turn *t, const struct ulid *volume, const struct lost_writes *loss);
+/* Whether a forced thaw has written to the generation, even if that incident is closed. */
+bool incidents_has_thaw(const struct state *state, const struct ulid *volume,
+                        const struct ulid *generation);
 /* Returns the same codes as state_put(). */
 int incidents_close(struct turn *t, const struct ulid *volume, const struct ulid *generation);
 /* Deletes the rows that can no longer matter. */

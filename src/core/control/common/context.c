@@ -14,6 +14,7 @@ void context_deinit(struct context *c)
     buf_deinit(&c->pool_access.open_generations);
     buf_deinit(&c->pool_access.withdrawn_generations);
     buf_deinit(&c->pool_access.thawed_generations);
+    buf_deinit(&c->pool_access.cleared_generations);
     buf_deinit(&c->pool_access.realm_leases);
     keys_wipe(&c->host_key_pair, sizeof(c->host_key_pair));
     rolebook_deinit(&c->rolebook);

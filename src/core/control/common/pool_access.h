@@ -18,6 +18,8 @@ struct pool_access { /* A zeroed struct allows nothing. */
     /* Like open_generations: those that need no lease until `thawed_until_us` (storage/forced_thaw.h). */
     struct buf thawed_generations;
     kith_time thawed_until_us;
+    /* Like open_generations: those whose database may start (host/sync_start.h). */
+    struct buf cleared_generations;
     struct buf realm_leases; /* host/realm_lease.h */
     bool handover_ended;     /* on a leaving host: no volume is being moved away any more */
 };

@@ -99,6 +99,7 @@ static void start_process(struct context *c, struct turn *t, struct local_instan
     fencing_prepare_start(c, i);
     i->values_hash = spec_vars_hash(&c->catalog, i->spec);
     i->secrets_version = secret_versions_newest(t->state, i->spec);
+    i->awaits_clearance = false;
     i->phase = PHASE_STARTING;
     i->fetching = FETCHING_NONE;
     i->state = INSTANCE_STATE_STARTING;

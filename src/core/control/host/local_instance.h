@@ -169,6 +169,7 @@ struct local_instance {
     enum instance_state final_state;
     /* PHASE_IDLE: preempted instances are still stopping (host_preempt.h) */
     bool awaits_preemption;
+    bool awaits_clearance; /* its next process is ready to start, or was (sync_start.h) */
     /* PHASE_ENDING: static text if the stop counts as a failure (exit_policy.h); else NULL. */
     const char *abort_reason;
     struct ulid spec_id;             /* of `spec` */

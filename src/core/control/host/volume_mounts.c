@@ -8,6 +8,7 @@
 #include "core/control/host/data_faults.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/lifecycle.h"
+#include "core/control/host/sync_start.h"
 #include "core/control/host/volume_limit.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/stacks/release_rows.h"
@@ -398,7 +399,8 @@ bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, 
         local_instance_publish(c, t, i);
     }
     return content != NULL || awaits_removed_writer(locals, c, t, i) || awaits_directory(c, t, i) ||
-           awaits_restore(c, t, i) || awaits_snapshot(c, t, i) || volume_limit_must_wait(c, t, i);
+           awaits_restore(c, t, i) || awaits_snapshot(c, t, i) || volume_limit_must_wait(c, t, i) ||
+           sync_start_must_wait(c, t, i);
 }
 
 static bool stands_in_for_tmpfs(struct bytes name)

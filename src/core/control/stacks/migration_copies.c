@@ -31,7 +31,8 @@ static enum migration_copy check_data(const struct catalog *c, const struct turn
     if (!v)
         return MIGRATION_COPY_NOT_DUE;
     const struct volume_pool *pool = &v->pool;
-    bool has_failed_over = !ulid_is_zero(&pool->base) && ulid_is_zero(&pool->superseded);
+    bool has_failed_over = !ulid_is_zero(&pool->base) && ulid_is_zero(&pool->superseded) &&
+                           ulid_is_zero(&pool->replaced);
 
     if (has_failed_over && ulid_ms(&pool->base) < ended_ms && ended_ms < ulid_ms(&pool->generation))
         return MIGRATION_COPY_LOST;

@@ -4,16 +4,34 @@
 #include "core/control/catalog/incidents.h"
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/sync_status.h"
 #include "core/control/placement/coordinator.h"
 #include "core/control/storage/copy_handover.h"
 #include "core/control/storage/copy_health.h"
 #include "core/control/storage/pool_ops.h"
+#include "core/control/storage/sync_standby.h"
 #include "core/control/storage/write_lease.h"
 #include "core/wire/fault_text.h"
+#include "lib/base/plant.h"
 
 /* A version of the home's lease that arrives so soon after the majority has formed may be an old one. */
 #define LEASE_CATCH_UP (2 * KITH_SEC)
 #define SWEEP_INTERVAL (1 * KITH_HOUR)
+
+/* The new home starts unprotected. */
+static void continue_from_session(struct volume_pool *pool, const struct volume_ctx *w,
+                                  const struct volume *first, const struct copy_snapshot *copy)
+{
+    const struct context *c = w->context;
+
+    pool->sync = (struct sync_record){.volume = first->pool.sync.volume};
+    pool->base_session = pool->replaced = (struct ulid){0};
+    if (sync_status_has_commits(&c->catalog, first, &c->self) && !copy->at_rest &&
+        !PLANTED(PLANT_SYNC_SNAPSHOT_ONLY))
+        pool->base_session = first->pool.sync.id;
+    if (sync_status_is_lossless(&c->catalog, first, &c->self))
+        pool->replaced = first->pool.generation;
+}
 
 static void promote_standby(struct volume_ctx *w, const struct volume *first)
 {
@@ -21,12 +39,17 @@ static void promote_standby(struct volume_ctx *w, const struct volume *first)
     struct copy_snapshot copy =
         copy_row_clamped(w->turn->state, &c->self, first, &w->draft.mem).snapshot;
     struct lost_writes *loss = arena_alloc(&w->draft.mem, sizeof(*loss));
+    struct lost_writes *no_loss = arena_alloc(&w->draft.mem, sizeof(*no_loss));
+    bool has_commits = sync_status_has_commits(&c->catalog, first, &c->self);
     unsigned long long age_s = copy_age_ms(&copy, w->turn->wall_us / KITH_MS) / 1000;
     struct bytes old_home = node_display_name(&c->catalog, &first->home);
     struct volume_pool pool = first->pool;
     const struct volume *v;
 
     *loss = copy_status_find_loss(&c->catalog, w->turn, first, &c->self);
+    *no_loss = *loss;
+    no_loss->from_ms = no_loss->until_ms;
+    continue_from_session(&pool, w, first, &copy);
     pool.generation = turn_ulid(w->turn);
     pool.base = copy.id;
     pool.superseded = pool.promote = (struct ulid){0};
@@ -45,6 +68,12 @@ static void promote_standby(struct volume_ctx *w, const struct volume *first)
         next->healthy_before_n = 0;
         next->moved_back = next->urgent = false;
         next->attempts_left = COPY_HANDOVER_ATTEMPTS;
+        if (has_commits && (!ulid_is_zero(&pool.replaced) || ulid_equal(&v->id, &pool.sync.volume))) {
+            next->loss = no_loss;
+            volume_ctx_set_note(w, v, "failed over from " BYTES_FMT " with every commit",
+                                BYTES_ARG(old_home));
+            continue;
+        }
         volume_ctx_set_note(
             w, v, "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
             BYTES_ARG(old_home), age_s,
@@ -148,11 +177,13 @@ static void fail_over_if_home_failed(const struct majority_clock *clock, struct 
                                                          &w->draft.mem)
                       : copy_status_has_home_failed(&c->catalog, first);
 
-    if (is_due && !c->leaving && ulid_equal(&new_home, &c->self) &&
-        copy_health_has_probed(w, first) &&
-        copy_status_can_serve(&c->catalog, w->turn, first, &new_home) &&
-        (first->pool.fencing == VOLUME_FENCING_OFF || write_lease_revoke(w, first)) &&
-        !w->draft.new_items)
+    if (!is_due || c->leaving || !ulid_equal(&new_home, &c->self) ||
+        !copy_health_has_probed(w, first) ||
+        !copy_status_can_serve(&c->catalog, w->turn, first, &new_home))
+        return;
+    bool is_fenced = first->pool.fencing == VOLUME_FENCING_OFF || write_lease_revoke(w, first);
+
+    if (is_fenced && sync_standby_seal(w, first) && !w->draft.new_items)
         promote_standby(w, first);
 }
 

@@ -11,6 +11,8 @@
  * - its disk hangs or is full;
  * - it has had no chance to renew its lease, because the majority has only just formed again.
  *
+ * A synchronous standby (sync_standby.h) loses nothing, so by default it waits only for the last of these reasons.
+ *
  * The wait runs once for an outage, however often its symptom changes. Time without a majority does not count.
  */
 #include "core/control/storage/volume_ctx.h"

@@ -48,7 +48,7 @@ static bool hand_over_set(struct volume_ctx *w, const struct volume *first)
         return first->urgent;
     }
     if (marker->state == TASK_DONE || is_late || copy_status_has_home_failed(c, first) ||
-        copy_status_why_no_failover(c, w->turn, first, &standby, &w->draft.mem))
+        copy_status_why_no_handover(c, w->turn, first, &standby, &w->draft.mem))
         return false;
     return w->draft.new_items || begin_urgent_move(w, first, &standby, COPY_HANDOVER_ATTEMPTS);
 }

@@ -12,6 +12,7 @@
 #include "core/control/storage/copy_verify.h"
 #include "core/control/storage/copy_withdrawal.h"
 #include "core/control/storage/pool_ops.h"
+#include "core/control/storage/sync_home.h"
 #include "core/control/storage/write_lease.h"
 
 /* Time for a lease renewal to reach the files that kith-run reads. */
@@ -93,7 +94,8 @@ static enum task_state open_set(const struct set_ctx *ctx)
                                                  .generation = pool->generation,
                                                  .snapshot.id = pool->base,
                                                  .volumes = ctx->volumes,
-                                                 .volumes_n = ctx->volumes_n},
+                                                 .volumes_n = ctx->volumes_n,
+                                                 .sync.offer.session = pool->base_session},
                             /* from= */ NULL);
     return task->state;
 }
@@ -141,6 +143,7 @@ static void take_snapshot(const struct set_ctx *ctx, struct task *task)
     }
     if (task->kind == TASK_SNAPSHOT_HANDOVER)
         order.snapshot.handover = task->key;
+    sync_home_tag_snapshot(ctx->w, v, &order.snapshot);
     order.keep_n = replicas_list_parents(keep, ctx->w->turn->state, v);
     keep_snapshots_for(ctx, &v->home, keep, &order.keep_n);
     for (uint32_t k = 0; k < v->pool.standbys_n; k++)
@@ -215,12 +218,13 @@ static void snapshot_regularly(const struct set_ctx *ctx)
     kith_time cooldown_us = task->paused_us * COPY_PAUSE_FACTOR;
 
     /* Use the short interval if a move is under way, the writers have just stopped, a copy is damaged, or the last
-     * snapshot predates a freeze, a restore or the request for a takeover, or lacks a volume. */
+     * snapshot predates a freeze, a restore, a session or the request for a takeover, or lacks a volume. */
     bool is_awaited = ctx->first->state == VOLUME_STATE_COPYING ||
                       copy_is_before_restore(&own, &own.snapshot) ||
                       (policy->interval_ms && has_become_idle(ctx, task)) ||
                       own.snapshot.time_ms < own.frozen_ms ||
                       ulid_compare(&own.snapshot.id, &ctx->realm.handover) < 0 ||
+                      sync_home_awaits_snapshot(ctx->w, ctx->first, &own.snapshot) ||
                       copy_verify_awaits_snapshot(ctx->w, ctx->first, &own.snapshot.id) ||
                       !copy_is_complete(ctx->w->draft.base, ctx->first, &own.snapshot);
 
@@ -434,8 +438,10 @@ static bool is_lease_enforced(const struct set_ctx *ctx)
 static void reconcile_fencing(const struct set_ctx *ctx, struct volume_pool *pool)
 {
     const struct context *c = ctx->w->context;
+    /* A host that was downgraded would promote a copy without its WAL. */
     bool wants_failover =
-        pool->policy.count && !pool->policy.manual && c->catalog.voters.n >= COPY_VOTERS_MIN;
+        pool->policy.count && !pool->policy.manual && c->catalog.voters.n >= COPY_VOTERS_MIN &&
+        (!pool->policy.sync || members_feature_level(c->catalog.members) >= FEATURE_RESILIENCE);
     bool has_lease =
         (wants_failover || pool->fencing != VOLUME_FENCING_OFF) && write_lease_renew(ctx->w);
     bool lease_enforced = pool->fencing == VOLUME_FENCING_ARMING && is_lease_enforced(ctx);

@@ -1,6 +1,7 @@
 #include "core/control/storage/copy_standby.h"
 
 #include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/incidents.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/transition.h"
@@ -11,6 +12,7 @@
 #include "core/control/storage/copy_health.h"
 #include "core/control/storage/pool_batch.h"
 #include "core/control/storage/pool_ops.h"
+#include "core/control/storage/sync_standby.h"
 #include "core/wire/text.h"
 
 #include <string.h>
@@ -83,6 +85,18 @@ static bool is_takeover_pending(const struct volume_ctx *w, const struct volume 
            (first->state == VOLUME_STATE_STOPPED && ulid_equal(&copy->move, &first->move));
 }
 
+/* A failover that its standby took for lossless lacks the writes of a forced thaw. */
+static struct ulid find_superseded(struct volume_ctx *w, const struct volume *first)
+{
+    const struct ulid *superseded = &first->pool.superseded;
+
+    if (ulid_is_zero(superseded) ||
+        pool_ops_read_row(w, &w->context->self, &first->pool.set).thaw ||
+        incidents_has_thaw(w->turn->state, &first->id, superseded))
+        return (struct ulid){0};
+    return *superseded;
+}
+
 static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume_pool *pool = &first->pool;
@@ -116,7 +130,7 @@ static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
     copy_fetch_start(
         w, task, &offer, &row.snapshot,
         &(struct pool_order){
-            .keep = keep, .keep_n = keep_n, .superseded = pool->superseded, .base = base});
+            .keep = keep, .keep_n = keep_n, .superseded = find_superseded(w, first), .base = base});
 }
 
 /* ---- cleanup of sets in which this host has no role ---- */
@@ -185,9 +199,10 @@ static void drop_set(struct volume_ctx *w, const struct ulid *set)
 
     purge_retained(w, &row);
     if (first)
-        order.superseded = first->pool.superseded;
+        order.superseded = find_superseded(w, first);
     row.snapshot = (struct copy_snapshot){0};
     row.fetching = (struct ulid){0};
+    row.sync = (struct sync_report){0};
     pool_ops_write_row(w, set, task->state == TASK_DONE && !row.retained ? NULL : &row);
     if (pool_ops_is_task_due(w, task) ||
         (task->state == TASK_DONE && row.retained &&
@@ -228,6 +243,7 @@ void copy_standby_reconcile(struct volume_ctx *w)
             pool_ops_first_volume(w, v) != v)
             continue;
         fetch_snapshot(w, v);
+        sync_standby_reconcile(w, v, is_takeover_pending(w, v, &(struct copy_snapshot){0}));
         copy_health_report(w, v, /* opening= */ NULL);
     }
     drop_unneeded_sets(w);

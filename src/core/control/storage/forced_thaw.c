@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/incidents.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/sync_status.h"
 #include "core/control/host/lease.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/state/journal.h"
@@ -144,7 +145,9 @@ static bool reconcile_set(struct volume_ctx *w, const struct volume *first)
     if (ulid_equal(&row.thaw->generation, &first->pool.generation)) {
         if (!quorum_has_majority(quorum_of(&c->catalog)))
             return true;
-        if (!has_lease && first->pool.fencing != VOLUME_FENCING_OFF)
+        /* Until its record changes, a synchronous standby seems to have every commit. */
+        if ((!has_lease && first->pool.fencing != VOLUME_FENCING_OFF) ||
+            sync_record_is_protected(&first->pool.sync))
             return false;
     } else {
         record_lost_writes(w, first, row.thaw);

@@ -77,6 +77,10 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
     if (order->saved || order->task == POOL_TASK_VERIFY) /* they run beside the other tasks */
         e.workspace = bytes_str(arena_printf(&w->draft.mem, "%s.%s.%s", name.s,
                                              pool_task_name(order->task), ulid_text(&task->key).s));
+    if (order->task == POOL_TASK_SYNC)
+        e.workspace = bytes_str(arena_printf(&w->draft.mem, "%s.%s.%s", name.s,
+                                             sync_step_name(order->sync.step),
+                                             ulid_text(&task->key).s));
     if (!order->directories_n)
         pool_ops_list_directories(w, &wrapper.pool);
     if (order->task == POOL_TASK_SNAPSHOT || order->task == POOL_TASK_RECEIVE)
@@ -98,6 +102,12 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
     task->began_us = w->turn->now_us;
     buf_deinit(&encoded);
     buf_deinit(&header);
+}
+
+struct task *pool_ops_sync_task(struct volume_ctx *w, enum sync_step step, const struct ulid *set,
+                                const struct ulid *key)
+{
+    return tasks_get(w->tasks, w->turn, (enum task_kind)(TASK_SYNC_STEP + step), set, key);
 }
 
 bool pool_ops_is_task_due(struct volume_ctx *w, const struct task *task)

@@ -41,6 +41,9 @@ void pool_ops_list_directories(struct volume_ctx *w, struct pool_order *order);
 /* `from`: the host or the other cluster that a snapshot is received from, or NULL. */
 void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct pool_order *order,
                          const struct ulid *from);
+/* The task of a step of synchronous replication. It runs beside the set's other tasks, until it is no longer in use. */
+struct task *pool_ops_sync_task(struct volume_ctx *w, enum sync_step step, const struct ulid *set,
+                                const struct ulid *key);
 /* Whether the task is new, or has failed and its backoff has elapsed. */
 bool pool_ops_is_task_due(struct volume_ctx *w, const struct task *task);
 /* The result of the task's last successful run; zeroed if there was none. */

@@ -37,6 +37,7 @@ void storage_deinit(struct storage *s)
     image_tags_deinit(&s->tags);
     inventory_deinit(&s->inventory);
     snapshot_requests_deinit(&s->snapshots);
+    sync_homes_deinit(&s->sync);
     tasks_deinit(&s->tasks);
     volume_requests_deinit(&s->requests);
 }
@@ -155,7 +156,8 @@ kith_time storage_deadline(const struct storage *s)
 static void cancel_unneeded_tasks(const struct tasks *tasks, struct turn *t)
 {
     for (const struct task *task = tasks->first; task; task = task->next) {
-        if ((task->kind == TASK_VERIFY || task->kind == TASK_FETCH_SAVED) &&
+        if ((task->kind == TASK_VERIFY || task->kind == TASK_FETCH_SAVED ||
+             task->kind >= TASK_SYNC_STEP) &&
             task->state == TASK_RUNNING && !task->in_use)
             effects_add(t->out,
                         &(struct effect){.kind = EFFECT_DATA_BACKUP,
@@ -175,6 +177,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
                            .tasks = &s->tasks,
                            .store = store,
                            .lease = &s->lease,
+                           .sync = &s->sync,
                            .draft.base = &c->catalog.volumes,
                            .deadline_us = KITH_NEVER};
 
@@ -189,6 +192,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     copy_verify_reconcile(&w);
     copy_convert_reconcile(&w);
     s->delays_shutdown = copy_handover_reconcile(&w);
+    sync_home_reconcile(&w);
     s->delays_shutdown |= copy_home_reconcile(&w);
     copy_withdrawal_reconcile(&w);
     replaced_instances_reconcile(&w);

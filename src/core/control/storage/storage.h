@@ -11,6 +11,7 @@
 #include "core/control/storage/image_tags.h"
 #include "core/control/storage/inventory.h"
 #include "core/control/storage/snapshot_requests.h"
+#include "core/control/storage/sync_home.h"
 #include "core/control/storage/volume_requests.h"
 #include "core/control/storage/write_lease.h"
 
@@ -24,6 +25,7 @@ struct storage { /* valid when zeroed */
     struct inventory_tasks inventory;
     struct majority_clock majority;
     struct snapshot_requests snapshots;
+    struct sync_homes sync;
     struct tasks tasks;
     struct volume_requests requests;
     struct volume_proposals proposals;

@@ -65,6 +65,9 @@ enum task_kind {
     TASK_REPLICA_FETCH,
     TASK_REPLICA_TIMER,
     TASK_UNLISTED_TIMER,
+    /* Must be last. Each `sync_step` has a kind, from this one on. */
+    TASK_SYNC_STEP,
+    TASK_SYNC_STEP_LAST = TASK_SYNC_STEP + SYNC_STEP_DISCARD,
 };
 enum task_state { TASK_NEW, TASK_RUNNING, TASK_DONE, TASK_FAILED };
 enum task_pause { TASK_PAUSE_NONE, TASK_PAUSE_WANTED, TASK_PAUSE_RUNNING };

@@ -14,6 +14,7 @@
 struct blobs;
 struct local_instances;
 struct scheduler;
+struct sync_homes;
 struct write_lease;
 
 struct volume_ctx {
@@ -25,6 +26,7 @@ struct volume_ctx {
     struct tasks *tasks;
     struct key_store *store;
     struct write_lease *lease;
+    struct sync_homes *sync;
     struct volume_draft draft;
     kith_time deadline_us; /* deadline for the next step, even without changes */
 };

@@ -409,6 +409,8 @@ static void run_final_pass(struct volume_ctx *w, const struct volume *first)
         next->pool.base = pool_ops_read_row(w, &v->target, &v->pool.set).snapshot.id;
         next->pool.superseded = v->pool.generation;
         next->pool.generation = v->move;
+        next->pool.sync = (struct sync_record){.volume = v->pool.sync.volume};
+        next->pool.base_session = next->pool.replaced = (struct ulid){0};
         next->pool.term = copy_fence_of(&w->context->catalog, &v->target);
         pool_ops_swap_standby(w, &next->pool, &v->home, &v->target);
     }

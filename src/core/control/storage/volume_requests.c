@@ -6,6 +6,7 @@
 #include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/standbys.h"
+#include "core/control/catalog/sync_status.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
 #include "core/control/common/warnings.h"
@@ -15,6 +16,7 @@
 #include "core/control/storage/volume_move.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
+#include "lib/calendar/civil.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -193,6 +195,24 @@ static enum result handle_move(struct volume_ctx *w, struct volume_request *r,
                : RESULT_REJECTED;
 }
 
+static const char *describe_lost_commits(struct volume_ctx *w, const struct volume *v,
+                                         const struct ulid *standby)
+{
+    struct lost_writes loss = copy_status_find_loss(&w->context->catalog, w->turn, v, standby);
+    struct buf since = {0};
+
+    if (loss.until_ms <= loss.from_ms)
+        return "any commits since its last copy";
+    civil_print(&since, loss.from_ms);
+    const char *text = loss.from_ms ? arena_printf(&w->draft.mem, "the commits of up to %lld s, since %s",
+                                                   (long long)((loss.until_ms - loss.from_ms + 999) / 1000),
+                                                   buf_cstr(&since))
+                                    : "all commits since its last copy";
+
+    buf_deinit(&since);
+    return text;
+}
+
 static enum result handle_promote(struct volume_ctx *w, struct volume_request *r,
                                   const struct volume *v, const struct ulid *host)
 {
@@ -235,13 +255,27 @@ static enum result handle_promote(struct volume_ctx *w, struct volume_request *r
                             ulid_is_zero(host) ? "no live host has a usable copy"
                                                : "that host is down or has no copy",
                             BYTES_ARG(v->name));
+    bool loses_commits = sync_status_applies(v) && !keeps_older_data &&
+                         !sync_status_has_commits(c, v, &pool.promote);
+    const char *loss = loses_commits ? describe_lost_commits(w, v, &pool.promote) : NULL;
+
+    if (loss && !r->change.force)
+        return set_response(r, RESULT_REJECTED,
+                            BYTES_FMT " may lack %s. Wait for " BYTES_FMT
+                                      ", or accept that loss with --force",
+                            BYTES_ARG(host_name(w, &pool.promote)), loss,
+                            BYTES_ARG(host_name(w, &v->home)));
     if (!quorum_has_majority(quorum_of(c)))
         return set_response(r, RESULT_NO_MAJORITY,
                             "a promotion needs a majority of the voters: %.640s" FORCE_RISK,
                             quorum_describe(&w->draft.mem, c, "", ""));
-    if (ulid_equal(&pool.promote, &v->pool.promote))
-        return set_response(r, RESULT_DONE, BYTES_FMT " takes " BYTES_FMT " over",
-                            BYTES_ARG(host_name(w, &pool.promote)), BYTES_ARG(v->name));
+    if (loss) /* otherwise the standby insists on its WAL */
+        pool.sync.standby = (struct ulid){0};
+    if (ulid_equal(&pool.promote, &v->pool.promote) &&
+        ulid_equal(&pool.sync.standby, &v->pool.sync.standby))
+        return set_response(r, RESULT_DONE, BYTES_FMT " takes " BYTES_FMT " over%s%s",
+                            BYTES_ARG(host_name(w, &pool.promote)), BYTES_ARG(v->name),
+                            loss ? ", without " : "", loss ? loss : "");
     pool_ops_update_set(w, v, &pool);
     return RESULT_PENDING;
 }

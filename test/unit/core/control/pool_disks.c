@@ -5,6 +5,7 @@
 #include "core/wire/gen/backup.h"
 #include "lib/base/mem.h"
 
+#include "sync_model.h"
 #include "test.h"
 
 #include <string.h>
@@ -48,6 +49,7 @@ struct running_task {
     bool pauses, needs_pause, unchanged;
     unsigned step;
     uint64_t decision; /* the table of volumes that it was ordered by */
+    struct sync_report sync;
     bool moves;        /* it opens a generation after a planned move */
 };
 
@@ -76,6 +78,8 @@ struct pool_disks {
     uint64_t serial;
     struct buf kept_aside; /* of uint32_t: plain directories that made way for a link */
     struct backup_model *backups;
+    struct sync_model *sync;
+    uint32_t database; /* among `volumes` */
     struct arena mem;
 };
 
@@ -99,6 +103,7 @@ void pool_disks_free(struct pool_disks *d)
     if (!d)
         return;
     mem_free(d->commits);
+    mem_free(d->sync);
     buf_deinit(&d->kept_aside);
     arena_deinit(&d->mem);
     mem_free(d);
@@ -236,15 +241,33 @@ void pool_disks_commit(struct node *n)
 {
     EACH(writer, disk_of(n)->writers)
     {
-        if (is_committing(n, writer) && !n->world->pools->settings.idle)
-            append(n->world->pools, writer->volume, writer->contents);
+        if (!is_committing(n, writer) || n->world->pools->settings.idle)
+            continue;
+        append(n->world->pools, writer->volume, writer->contents);
+        sync_model_on_commit(n, writer->contents);
     }
 }
 
 void pool_disks_power_off(struct node *n)
 {
     pool_disks_commit(n);
+    sync_model_on_power_off(n);
     disk_of(n)->mounted = false;
+}
+
+struct sync_model **pool_disks_sync_model(struct world *w)
+{
+    return &w->pools->sync;
+}
+
+bool pool_disks_includes(const struct world *w, uint32_t contents, uint32_t commit)
+{
+    return includes(w->pools, contents, commit);
+}
+
+struct ulid pool_disks_volume_at(struct node *n, const uint32_t *contents)
+{
+    return n->world->pools->volumes[n->world->pools->commits[*contents].volume];
 }
 
 static bool is_on_a_disk(const struct pool_disks *d, uint32_t commit)
@@ -403,7 +426,13 @@ void pool_disks_start(struct node *n, const struct effect_start *e)
         if (e->container.mounts[k].kind != MOUNT_KIND_VOLUME)
             continue;
         assert_int_equal(ulid_parse(&id, e->container.mounts[k].volume), 0);
-        add_writer(n, &e->instance, volume_index(n->world->pools, &id));
+        uint32_t volume = volume_index(n->world->pools, &id);
+
+        add_writer(n, &e->instance, volume);
+        if (k || !e->postgres.enabled || !n->world->pools->sync)
+            continue;
+        n->world->pools->database = volume;
+        sync_model_on_start(n, &e->instance, resolve(disk_of(n), volume));
     }
 }
 
@@ -475,6 +504,7 @@ void pool_disks_replace(struct node *n, const struct ulid *id, bool is_directory
 
     if (!contents || *contents == d->heads[volume]) /* otherwise a failover has overtaken it */
         d->heads[volume] = 0;
+    sync_model_forget_commits(n->world);
     if (contents)
         buf_append(&d->kept_aside, contents, sizeof(*contents));
     else
@@ -524,8 +554,17 @@ static const char *open_generation(struct node *n, const struct running_task *ta
         complain(n, "a copy that does not exist is promoted");
     if (is_new && !base)
         return "no such snapshot";
-    if (is_new)
-        generation = add(disk, &order->set, &order->generation, /* is_snapshot= */ false, base);
+    if (is_new) {
+        struct subvolume draft = *base;
+        const char *why = ulid_is_zero(&order->sync.offer.session)
+                              ? NULL
+                              : sync_model_merge(n, &order->sync.offer.session,
+                                                 &draft.contents[n->world->pools->database]);
+
+        if (why)
+            return why;
+        generation = add(disk, &order->set, &order->generation, /* is_snapshot= */ false, &draft);
+    }
     for (uint32_t k = 0; k < order->volumes_n; k++) {
         uint32_t volume = volume_index(n->world->pools, &order->volumes[k]);
 
@@ -878,6 +917,7 @@ static void answer(struct node *n, struct running_task *task, const char *why)
     report_fault(&result, n, order);
     report_batch(&result, n, order);
     result.unchanged = task->unchanged;
+    result.sync = task->sync;
     EACH(s, disk_of(n)->subvolumes)
     result.retained += !s->is_snapshot && !ulid_is_zero(&s->id) &&
                        ulid_equal(&s->set, &order->set) && !ulid_equal(&s->id, &order->generation);
@@ -911,7 +951,10 @@ static void answer(struct node *n, struct running_task *task, const char *why)
         .result =
             arena_bytes(&n->world->pools->mem, why ? (struct bytes){0} : buf_bytes(&encoded))};
     if (order->task != POOL_TASK_PROBE)
-        world_say(n->world, "pool %s%s%s@%s", pool_task_name(order->task), why ? " failed: " : "",
+        world_say(n->world, "pool %s%s%s@%s",
+                  order->task == POOL_TASK_SYNC ? sync_step_name(order->sync.step)
+                                                : pool_task_name(order->task),
+                  why ? " failed: " : "",
                   why ? why : "", n->name);
     world_later(n->world, n->index, LATENCY, p);
     buf_deinit(&encoded);
@@ -921,6 +964,20 @@ static void answer(struct node *n, struct running_task *task, const char *why)
 static bool is_running(const struct node *n, const struct running_task *task)
 {
     return task->serial && n->up && task->boots == n->boots;
+}
+
+/* Returns false while the step has to wait. */
+static bool take_sync_step(struct node *n, struct running_task *task)
+{
+    const struct subvolume *copy = find(disk_of(n), &task->order.snapshot.id, /* is_snapshot= */ true);
+    const char *why = NULL;
+
+    if ((n->world->pools->settings.stalled_steps & 1u << task->order.sync.step) ||
+        !sync_model_run_step(n, &task->order, copy ? copy->contents[n->world->pools->database] : 0,
+                             &task->sync, &why))
+        return false;
+    answer(n, task, why);
+    return true;
 }
 
 static void take_step(struct node *n, uint64_t serial)
@@ -933,6 +990,11 @@ static void take_step(struct node *n, uint64_t serial)
             (task->step == 2 &&
              (n->world->pools->settings.late[n->index] & POOL_TASK_BIT(task->order.task)))) {
             world_timer(n, KITH_SEC, take_step, serial);
+            return;
+        }
+        if (task->order.task == POOL_TASK_SYNC) {
+            if (!take_sync_step(n, task))
+                world_timer(n, 5 * TASK_STEP, take_step, serial);
             return;
         }
         bool killed = n->world->pools->settings.killed[n->index] & POOL_TASK_BIT(task->order.task);

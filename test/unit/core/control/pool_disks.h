@@ -32,6 +32,7 @@ struct pool_settings { /* a test may change these at any time */
     kith_time max_loss_us;         /* 0: a failover may lose any amount */
     bool allows_two_writers;       /* an operator promotes a copy without a lease */
     bool allows_deletion;          /* an operator removes volumes */
+    unsigned stalled_steps;         /* a bit for each `sync_step` that does not finish */
     bool idle;                     /* running processes write nothing */
 };
 
@@ -75,6 +76,14 @@ void pool_disks_power_off(struct node *n);
 /* As volume_disks_pass(). */
 bool pool_disks_pass(struct node *n, struct node *from, const struct effect_move_data *e);
 void pool_disks_task(struct node *n, const struct effect_data_backup *e);
+
+/* ---- for sync_model.h ---- */
+
+struct sync_model **pool_disks_sync_model(struct world *w);
+/* Whether a volume with these contents has the commit. */
+bool pool_disks_includes(const struct world *w, uint32_t contents, uint32_t commit);
+/* The volume that a process of this host writes to through `contents`. */
+struct ulid pool_disks_volume_at(struct node *n, const uint32_t *contents);
 
 /* ---- for backup_model.h ---- */
 
