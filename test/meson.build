@@ -41,18 +41,20 @@ foreach folder : folders + ['cmd']
         endif
         deps = [folder_dep, kith_base_dep, cmocka] + unit_deps
         if label == 'control'
-            # As kith-sim-planted, for the invariants of releases.
-            executable(
-                'release-seeds-planted',
-                'unit/core/control/stacks/test_release_seeds.c',
-                planted,
-                link_with: helpers,
-                include_directories: [kith_inc, test_inc, include_directories('unit' / folder)],
-                implicit_include_directories: false,
-                c_args: test_args + '-DKITH_PLANT',
-                dependencies: deps,
-                build_by_default: false,
-            )
+            # As kith-sim-planted, for the invariants of releases and of synchronous replication.
+            foreach subject, directory : {'release': 'stacks', 'sync': 'storage'}
+                executable(
+                    subject + '-seeds-planted',
+                    'unit/core/control/@0@/test_@1@_seeds.c'.format(directory, subject),
+                    planted,
+                    link_with: helpers,
+                    include_directories: [kith_inc, test_inc, include_directories('unit' / folder)],
+                    implicit_include_directories: false,
+                    c_args: test_args + '-DKITH_PLANT',
+                    dependencies: deps,
+                    build_by_default: false,
+                )
+            endforeach
         endif
         together = []
         objects = []

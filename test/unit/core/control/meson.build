@@ -125,6 +125,7 @@ unit_modules = [
     'storage/inventory',
     'storage/replica_fetch',
     'storage/snapshots',
+    'storage/sync_seeds',
     'storage/volumes',
     'telemetry/telemetry_agent',
 ]
@@ -140,6 +141,7 @@ unit_sources = files(
     'lease_timers.c',
     'pool_disks.c',
     'shell.c',
+    'sync_model.c',
     'volume_disks.c',
     'world.c',
     'world_ask.c',

@@ -1,5 +1,5 @@
 /* Synchronous replication under single faults, and under random ones. sync_model.h and pool_disks.h have the invariants.
- * KITH_SEED and KITH_SEEDS choose the seeds. */
+ * KITH_SEED and KITH_SEEDS choose the seeds. With -DKITH_PLANT, each step of the protocol is shown to be needed. */
 #include "copy_cluster.h"
 #include "lib/base/plant.h"
 #include "lib/base/rng.h"
@@ -13,8 +13,6 @@
 
 #define SEEDS  12
 #define FAULTS 16
-
-int kith_plant;
 
 struct run {
     struct world *w;
@@ -53,11 +51,6 @@ static struct run begin_run(unsigned hosts, const char *names, uint32_t copies)
 
 static unsigned find_live_host(const struct world *w)
 {
-    for (unsigned k = 0; k < w->nodes_n; k++) {
-        if (w->nodes[k].up && !w->nodes[k].cut_from[(k + 1) % w->nodes_n] &&
-            !w->nodes[k].cut_from[(k + 2) % w->nodes_n])
-            return k;
-    }
     for (unsigned k = 0; k < w->nodes_n; k++) {
         if (w->nodes[k].up && !(w->nodes[k].cut_from[(k + 1) % w->nodes_n] &&
                                 w->nodes[k].cut_from[(k + 2) % w->nodes_n]))
@@ -278,10 +271,8 @@ static void test_a_stopped_database_stays_protected(void **state)
 {
     (void)state;
     struct scene s = begin_protected("a", 1);
-    struct service_spec stopped = *world_spec_of(s.w, 0, "db");
 
-    stopped.count = 0;
-    world_apply(s.w, 0, &stopped, 1);
+    world_change(s.w, 0, COMMAND_KIND_STOP, "db", /* count= */ 0, /* cascade= */ false);
     world_pass(s.w, 10 * KITH_SEC);
     cluster_power_off(s.w, s.standby);
     world_restart(s.w, s.standby);
@@ -466,6 +457,17 @@ static void test_no_acknowledged_commit_is_lost(void **state)
 
 /* ---- the checker itself: each schedule is safe, but not without the step that it depends on ---- */
 
+#ifdef KITH_PLANT
+int kith_plant;
+
+static void crash_server(struct scene *s)
+{
+    struct node *n = &s->w->nodes[s->home];
+
+    assert_true(n->processes->running);
+    shell_exit(n, n->processes, -9);
+}
+
 static void lose_home(struct scene *s)
 {
     cluster_power_off(s->w, s->home);
@@ -488,7 +490,7 @@ static void cut_home_off(struct scene *s)
 static void restart_server_alone(struct scene *s)
 {
     cluster_isolate(s->w, s->home);
-    world_kill(s->w, s->home, "db");
+    crash_server(s);
 }
 
 static void lose_home_when_recorded(struct scene *s)
@@ -496,7 +498,7 @@ static void lose_home_when_recorded(struct scene *s)
     struct ulid before = get_volume(s->w)->pool.sync.id;
 
     pool_disks_settings(s->w)->slowdown = 4;
-    world_kill(s->w, s->home, "db");
+    crash_server(s);
     world_until(s->w,
                 !ulid_equal(&get_volume(s->w)->pool.sync.id, &before) &&
                     !ulid_is_zero(&get_volume(s->w)->pool.sync.standby) &&
@@ -561,6 +563,7 @@ static void test_without_the_probe_a_failed_disk_prevents_the_failover(void **st
     assert_true(is_home(&s, s.home) && !is_committing(s.w));
     cluster_free(s.w);
 }
+#endif
 
 int main(void)
 {
@@ -574,8 +577,10 @@ int main(void)
         cmocka_unit_test(test_only_force_promotes_a_copy_that_lacks_commits),
         cmocka_unit_test(test_a_stopped_database_stays_protected),
         cmocka_unit_test(test_a_single_host_needs_no_decision_and_has_no_problem),
+#ifdef KITH_PLANT
         cmocka_unit_test(test_planted_faults_lose_commits),
         cmocka_unit_test(test_without_the_probe_a_failed_disk_prevents_the_failover),
+#endif
         cmocka_unit_test(test_no_acknowledged_commit_is_lost),
     };
 
