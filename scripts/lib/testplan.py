@@ -44,7 +44,7 @@ BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn",
                       "kith-init", "kith-selftest", "kith-image", "kith-backup", "test/test-control-copy_seeds",
                       "test/test-control-volumes", "test/test-control-release_seeds", "test/release-seeds-planted",
-                      "cluster-helpers"],
+                      "test/sync-seeds-planted", "cluster-helpers"],
     "build/replays": ["scripts/build", "replays"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
     "build/30dba99e": ["scripts/build", "--release", "30dba99e"],

@@ -172,6 +172,7 @@ planted = files(
     '../core/control/host/volume_mounts.c',
     '../core/control/placement/removal.c',
     '../core/control/catalog/copy_status.c',
+    '../core/control/catalog/sync_status.c',
     '../core/control/host/sync_start.c',
     '../core/control/storage/copy_failover.c',
     '../core/control/storage/sync_home.c',

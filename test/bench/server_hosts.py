@@ -32,10 +32,10 @@ def run_isolated(script: str, *arguments: str, build: str | None = None) -> list
 
 
 class Hosts:
-    def __init__(self, directory: Path, disks: int) -> None:
+    def __init__(self, directory: Path, disks: int, plain_pools: bool = False) -> None:
         self.directory, self.build = directory, os.environ.get("KITH_BUILD", str(ROOT / "build"))
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(directory), "KITH_DIR": str(directory / "keys")}
-        self.servers = [Server(directory, number, self.build, disks) for number in (1, 2, 3)]
+        self.servers = [Server(directory, number, self.build, disks, plain_pools) for number in (1, 2, 3)]
 
     def run(self, *command: str) -> str:
         done = subprocess.run(command, env=self.environment, capture_output=True, text=True, timeout=600, check=False)
@@ -73,12 +73,12 @@ class Hosts:
 
 
 @contextlib.contextmanager
-def started_hosts(disks: int = 1, ingress: bool = False) -> Iterator[Hosts]:
+def started_hosts(disks: int = 1, ingress: bool = False, plain_pools: bool = False) -> Iterator[Hosts]:
     with tempfile.TemporaryDirectory(prefix="kith-bench-") as directory:
         os.chmod(directory, 0o755)
         if ingress:
             provide_haproxy(directory)
-        hosts = Hosts(Path(directory), disks)
+        hosts = Hosts(Path(directory), disks, plain_pools)
         try:
             hosts.start()
             yield hosts

@@ -41,7 +41,7 @@ enum kith_plant {
     PLANT_SYNC_ALONE_UNDECIDED, /* the gate is removed without a decision */
     PLANT_SYNC_START_UNDECIDED, /* the server starts without a decision */
     PLANT_SYNC_NO_BARRIER,      /* the standby is recorded before commits wait for it */
-    PLANT_SYNC_OLD_SNAPSHOT,    /* a snapshot from before the barrier counts for the session */
+    PLANT_SYNC_OLD_SNAPSHOT,    /* a snapshot of the stopped server counts for a session */
     PLANT_SYNC_NO_SEAL,         /* a standby that has rebooted is promoted */
     PLANT_SYNC_NO_PROBE,        /* a home with a failed disk goes alone */
 };

@@ -7,6 +7,7 @@
 #include "workload/runtime/rundir.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -45,7 +46,7 @@ static int open_signals(void)
     prctl(PR_SET_PDEATHSIG, SIGTERM);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     (void)setpgid(0, 0);
-    return signalfd(-1, &set, SFD_CLOEXEC);
+    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
 static bool start_container(struct once *o, const char *dir, pid_t *ret_pid)
@@ -73,7 +74,8 @@ static int64_t await_exit(const struct once *o, pid_t pid)
     int status = 0;
 
     while (waitpid(pid, &status, WNOHANG) == 0) {
-        if (read(o->signals, &info, sizeof info) != sizeof info || info.ssi_signo != SIGCHLD)
+        (void)poll(&(struct pollfd){.fd = o->signals, .events = POLLIN}, 1, -1);
+        if (read(o->signals, &info, sizeof info) == sizeof info && info.ssi_signo != SIGCHLD)
             kill(pid, SIGKILL);
     }
     return WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);

@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/transition.h"
+#include "lib/base/plant.h"
 
 bool sync_status_has_commits(const struct catalog *c, const struct volume *v,
                              const struct ulid *node)
@@ -14,7 +15,7 @@ bool sync_status_has_commits(const struct catalog *c, const struct volume *v,
     struct arena mem = {0};
     struct copy_row row = copy_row_stored(c->state, node, &v->pool.set, &mem);
     bool has_wal = ulid_equal(&row.sync.offer.session, &record->id) && !row.sync.lost;
-    bool has_all = ulid_equal(&row.snapshot.session, &record->id) &&
+    bool has_all = (ulid_equal(&row.snapshot.session, &record->id) || PLANTED(PLANT_SYNC_OLD_SNAPSHOT)) &&
                    (row.snapshot.at_rest || has_wal) && !copy_is_damaged(&row) &&
                    !copy_row_stored(c->state, &v->home, &v->pool.set, &mem).thaw;
 

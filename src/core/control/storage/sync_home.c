@@ -326,7 +326,7 @@ static void record_standby(struct home_ctx *x)
     struct copy_snapshot copy = read_row(x, &h->standby).snapshot;
 
     if (!is_recorded(x)) {
-        if (ulid_equal(&copy.session, &h->id))
+        if (ulid_equal(&copy.session, &h->id) || PLANTED(PLANT_SYNC_OLD_SNAPSHOT))
             propose_record(x, &h->id, &h->standby);
         return;
     }
@@ -539,7 +539,7 @@ void sync_home_tag_snapshot(struct volume_ctx *w, const struct volume *first,
     if (!h || first->pool.fencing != VOLUME_FENCING_ON ||
         pool_ops_read_row(w, &first->home, &first->pool.set).thaw)
         return;
-    if (h->phase == SYNC_STREAMING || (h->phase >= SYNC_GATING && PLANTED(PLANT_SYNC_OLD_SNAPSHOT))) {
+    if (h->phase == SYNC_STREAMING) {
         snapshot->session = h->id;
     } else if (h->phase == SYNC_AT_REST || sync_record_is_protected(record)) {
         snapshot->session = record->id;

@@ -508,6 +508,16 @@ static void lose_home_when_recorded(struct scene *s)
     cluster_power_off(s->w, s->home);
 }
 
+static void lose_home_without_new_snapshot(struct scene *s)
+{
+    world_change(s->w, 0, COMMAND_KIND_STOP, "db", /* count= */ 0, /* cascade= */ false);
+    world_pass(s->w, 10 * KITH_SEC);
+    pool_disks_settings(s->w)->failing[s->home] = POOL_TASK_BIT(POOL_TASK_SNAPSHOT);
+    world_change(s->w, 0, COMMAND_KIND_START, "db", /* count= */ 0, /* cascade= */ false);
+    world_pass(s->w, 15 * KITH_SEC);
+    cluster_power_off(s->w, s->home);
+}
+
 /* The standby has no time to notice its reboot by other means. */
 static void lose_both_quietly(struct scene *s)
 {
@@ -540,7 +550,7 @@ static void test_planted_faults_lose_commits(void **state)
                     {PLANT_SYNC_ALONE_UNDECIDED, cut_home_off},
                     {PLANT_SYNC_START_UNDECIDED, restart_server_alone},
                     {PLANT_SYNC_NO_BARRIER, lose_home_when_recorded},
-                    {PLANT_SYNC_OLD_SNAPSHOT, lose_home_when_recorded},
+                    {PLANT_SYNC_OLD_SNAPSHOT, lose_home_without_new_snapshot},
                     {PLANT_SYNC_NO_SEAL, lose_both_quietly}};
 
     for (size_t k = 0; k < sizeof(controls) / sizeof(*controls); k++) {
