@@ -168,6 +168,7 @@ PARSERS = {
                        '"config": {"Env": [%s]}}' % items(n, '"K@=v"'))]},
     "backup": {WHOLE: BYTES + prefixed("sftp:", BYTES) + [("lines", 50, lambda n: "# a comment\nnas key\n" * n)]},
     "lego": {WHOLE: BYTES},
+    "wal": {WHOLE: BYTES},
     "traefik_rule": {WHOLE: BYTES + [("alternatives", 12, lambda n: each(n, "Host(`h@.example`)", " || ")),
                                      ("conditions", 30, lambda n: each(n, "PathPrefix(`/a`)", " && "))]},
     "mesh": {WHOLE: BYTES},

@@ -35,3 +35,4 @@ fuzz_targets += {'rules': [kith_bus_rules_dep], 'rule_run': [kith_bus_rules_dep]
 fuzz_targets += {'compose': [kith_compose_dep], 'traefik_rule': [kith_compose_dep]}
 fuzz_targets += {'network': [kith_network_dep, kith_runtime_dep]}
 fuzz_targets += {'backup': [kith_storage_dep]}
+fuzz_targets += {'wal': [kith_runtime_dep]}

@@ -38,7 +38,8 @@ static const struct verb verbs[] = {
      "prints the copy's age. With --wait, it then also waits until the services are healthy.\n"
      "A promotion needs a majority of the voters. If that is missing, --force first does `kith voters\n"
      "reset --force`. Make sure that the missing hosts are off: a host that is only partitioned keeps\n"
-     "writing to the volume.\n",
+     "writing to the volume.\n"
+     "A database with data.sync needs --force if that copy may lack commits.\n",
      "kith volume promote shop_db --wait", kith_volume_promote},
     {"volume thaw", "NAME [HOST...]", 1, 1 + MANAGE_DATA_HOSTS_MAX_ITEMS, F(FORCE),
      "let a volume's services run without a majority",

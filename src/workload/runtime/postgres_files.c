@@ -156,15 +156,19 @@ bool wal_is_used(int dir, const struct wal_segment *segment)
 uint64_t wal_find_gap(int dir, const struct wal_listing *all, uint64_t lsn)
 {
     uint64_t first = all->segment_bytes ? lsn - lsn % all->segment_bytes : lsn, next = first;
+    bool follows_open = false;
 
     for (size_t i = 0; i < all->count; i++) {
         const struct wal_segment *s = &all->items[i];
 
         if (s->lsn < next || !wal_is_used(dir, s))
             continue;
+        if (follows_open)
+            return next - all->segment_bytes;
         if (s->lsn > next)
             return next;
         next += all->segment_bytes;
+        follows_open = s->is_open;
     }
     return next == first ? first : 0;
 }

@@ -307,12 +307,49 @@ static bool may_overlap_unasked(const struct catalog *c, const struct service *s
            service_count_running(c, s) && rolling_update_mixes_versions(current, next);
 }
 
+static bool has_standby_copies(const struct service_spec *spec)
+{
+    return spec->copies && spec->copies->count;
+}
+
+/* An image's name says less: many have "postgres" in it, and many that are derived from the official one do not. */
+static bool lacks_sync(const struct service_spec *spec)
+{
+    if (!has_standby_copies(spec) || spec->copies->sync || spec->copies->together ||
+        spec->copies->manual)
+        return false;
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        if (!m->read_only && mount_path_is_within(bytes_str("/var/lib/postgresql"), m->target))
+            return true;
+    }
+    return false;
+}
+
+static bool outruns_volumes(const struct apply *request, const struct service_spec *spec)
+{
+    struct bytes first = {0};
+
+    if (!has_standby_copies(spec) || !spec->copies->sync)
+        return false;
+    for (const struct service_spec *s = request->specs; s < request->specs + request->specs_n; s++) {
+        VOLUME_MOUNTS_FOREACH (m, has_standby_copies(s) && (s == spec || !s->copies->sync) ? s : NULL) {
+            if (first.len && !bytes_equal(first, m->volume))
+                return true;
+            first = m->volume;
+        }
+    }
+    return false;
+}
+
 static struct plan_step plan_service(const struct context *c, const struct apply *request,
                                      uint32_t index, const char *overcommit, struct arena *mem)
 {
     const struct service_spec *spec = &request->specs[index];
     const struct service *s = catalog_find_current(&c->catalog, spec->name);
-    struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
+    struct plan_step step = {.service = spec->stack.service,
+                             .action = PLAN_ACTION_CREATE,
+                             .lacks_sync = lacks_sync(spec) && members_feature_level(c->catalog.members) >= FEATURE_RESILIENCE,
+                             .outruns_volumes = outruns_volumes(request, spec)};
     struct changes *changes = arena_alloc(mem, sizeof(*changes));
 
     if (!s) {

@@ -391,7 +391,12 @@ static void choose_standbys(const struct set_ctx *ctx, const struct volume_group
         arena_array(&ctx->w->draft.mem, VOLUME_POOL_STANDBYS_MAX_ITEMS, sizeof(*standbys));
     enum standby_health health[VOLUME_POOL_STANDBYS_MAX_ITEMS];
     uint32_t n = 0, failing = 0, usable = 0, current = 0, current_kept = 0;
+    struct ulid synchronous = read_row(ctx, &ctx->first->home).sync.offer.standby;
 
+    if (ulid_is_zero(&synchronous))
+        synchronous = pool->sync.standby;
+    if (copy_is_standby(ctx->first, &synchronous)) /* the first ones are kept */
+        pool_ops_swap_standby(ctx->w, pool, &synchronous, &synchronous);
     for (uint32_t k = 0; k < pool->standbys_n; k++) {
         health[k] = classify_standby(ctx, pool, &pool->standbys[k]);
         current += health[k] == STANDBY_CURRENT;

@@ -167,15 +167,19 @@ static void test_the_standby_takes_over_with_every_commit(void **state)
     }
 }
 
-static void test_the_previous_home_retains_nothing(void **state)
+static void test_a_previous_home_retains_nothing_and_ends_no_session(void **state)
 {
     (void)state;
-    struct scene s = begin_protected("a", 2);
+    struct scene s = begin_protected("a", 1);
 
     cluster_power_off(s.w, s.home);
     world_pass(s.w, 20 * KITH_SEC);
+    expect_protection(s.w, KITH_MIN);
+    uint32_t sessions = sync_model_counts(s.w)->sessions;
+
     world_restart(s.w, s.home);
     world_pass(s.w, 40 * KITH_SEC);
+    assert_int_equal(sync_model_counts(s.w)->sessions, sessions);
     assert_int_equal(pool_disks_usage(s.w, s.home).generations, 0);
     assert_int_equal(get_info(s.w)->problem.len, 0);
     cluster_free(s.w);
@@ -579,7 +583,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_standby_takes_over_with_every_commit),
-        cmocka_unit_test(test_the_previous_home_retains_nothing),
+        cmocka_unit_test(test_a_previous_home_retains_nothing_and_ends_no_session),
         cmocka_unit_test(test_an_asynchronous_volume_makes_the_standby_wait),
         cmocka_unit_test(test_a_dead_standby_stalls_commits_briefly),
         cmocka_unit_test(test_a_session_outlives_restarts_of_both_daemons),

@@ -1,0 +1,262 @@
+#!/usr/bin/python3
+"""long_postgres_sync.py [VERSION | plain] [STEP...]: PostgreSQL with `data.sync` loses no acknowledged commit.
+
+Each step begins and ends with three working servers and a protected database. `plain` uses pools without btrfs.
+"""
+import contextlib
+import functools
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
+from sync_lab import VOLUME, Client, enter_namespaces, psycopg2, started_shop  # noqa: E402
+
+from cluster import Failed, expect, expect_in, expect_not_in, finish, story, wait  # noqa: E402
+
+
+def begin(shop):
+    home, standby, third = shop.await_protection()
+    client = Client(third.address)
+    shop.pause(client, 1)
+    return home, standby, third, client
+
+
+def await_takeover(shop, standby):
+    wait("the takeover by " + standby.name, lambda: shop.volume()["host"] == standby.name, 90, 0.5)
+    expect_in("the note", "with every commit", shop.volume()["note"])
+    expect("lost writes", shop.volume()["lost_writes"], [])
+
+
+def list_retained(shop):
+    """Without the older snapshots that each standby keeps."""
+    return [entry for entry in shop.hosts.query("volume", "retained") if entry["reason"] != "standby"]
+
+
+def session_of(client):
+    return client.execute("SHOW synchronous_standby_names")[0]
+
+
+def await_new_session(shop, client, previous):
+    wait("another session", lambda: session_of(client) not in ("", previous), 120, 0.5)
+    shop.await_protection()
+
+
+def the_deploy_returns_with_a_protected_database(shop):
+    """The first deploy ends protected, with the WAL outside the pool, and leaves no role behind."""
+    expect("protected", shop.volume()["sync"]["protected"], True)
+    home, standby, _, client = begin(shop)
+    expect_in("the table", "by " + standby.name, shop.hosts.kith("volumes"))
+    expect("pg_wal", os.readlink(shop.pgdata(home) / "pg_wal"), "/.kith/wal")
+    expect("the standby, as the server sees it", client.execute("SELECT sync_state FROM pg_stat_replication"), ["sync"])
+    expect("roles", client.execute("SELECT rolname FROM pg_roles WHERE rolname !~ '^pg_'"), ["postgres"])
+    expect_not_in("pg_hba.conf", "kith", (shop.pgdata(home) / "pg_hba.conf").read_text())
+    interfaces = standby.shell(f"cat /proc/{shop.receivers(standby)[0]}/net/dev")
+    expect("the receiver's interfaces", [name for name in ("eth0", "kith") if name in interfaces], [])
+    shop.settle(client)
+
+
+def the_home_loses_power(shop):
+    """The standby takes over with every commit, and the previous home retains nothing."""
+    home, standby, _, client = begin(shop)
+    home.power_off()
+    await_takeover(shop, standby)
+    shop.settle(client)
+    shop.await_protection()
+    session = session_of(client)
+    shop.reboot(home)
+    wait("the deletion of the previous data", lambda: not home.shell(f"find {home.data}/data -maxdepth 3 -name '*live-*'"), 120, 1)
+    expect("retained data", list_retained(shop), [])
+    expect("the session after the return of the previous home", session_of(client), session)
+
+
+def the_standby_loses_power(shop):
+    """Commits continue, the volume says that they are unprotected, and the standby is admitted again."""
+    home, standby, _, client = begin(shop)
+    standby.power_off()
+    wait("the loss of protection", lambda: not shop.volume()["sync"]["protected"], 30, 0.5)
+    client.await_commit()
+    expect_in("the problem", "unprotected", shop.volume()["problem"])
+    shop.reboot(standby)
+    expect("the home", shop.await_protection()[0].name, home.name)
+    shop.settle(client)
+
+
+def the_home_is_cut_off(shop):
+    """A home without a majority acknowledges nothing more, not even to a client that still reaches it."""
+    home, standby, _, client = begin(shop)
+    inside = Client(home.address)
+    shop.set_partition(home, True)
+    await_takeover(shop, standby)
+    shop.set_partition(home, False)
+    shop.settle(client)
+    shop.settle(inside)
+
+
+def the_disk_of_the_home_fails(shop):
+    """The home does not go on alone, so the standby takes over."""
+    home, standby, _, client = begin(shop)
+    home.faults.add("disk")
+    home.fail_disk(home.data)
+    await_takeover(shop, standby)
+    shop.settle(client)
+    shop.reboot(home)
+
+
+def a_session_outlives_restarts_of_kithd(shop):
+    """A restart of either daemon interrupts neither commits nor protection."""
+    home, standby, _, client = begin(shop)
+    session = session_of(client)
+    for server in (standby, home):
+        server.stop_daemon()
+        client.await_commit()
+        server.start_daemon()
+        shop.hosts.await_voters()
+    shop.await_protection()
+    expect("the session", session_of(client), session)
+    shop.settle(client)
+
+
+def waiting_clients_hold_every_connection(shop):
+    """The home goes on alone without a connection to the server."""
+    _, standby, _, client = begin(shop)
+    connections = []
+    with contextlib.suppress(psycopg2.OperationalError):
+        for _ in range(200):
+            connections.append(psycopg2.connect(**client.options))
+    expect("the server has refused a connection", len(connections) < 200, True)
+    standby.shell(f"kill -9 {shop.receivers(standby)[0]}")
+    client.await_commit()
+    for connection in connections:
+        connection.close()
+    shop.await_protection()
+    shop.settle(client)
+
+
+def the_gate_is_reset(shop):
+    """After ALTER SYSTEM RESET ALL, and after the crash of a backend, a new session begins."""
+    home, _, _, client = begin(shop)
+    session = session_of(client)
+    with contextlib.closing(psycopg2.connect(**client.options)) as connection:
+        connection.autocommit = True
+        connection.cursor().execute("ALTER SYSTEM RESET ALL")
+        connection.cursor().execute("SELECT pg_reload_conf()")
+    await_new_session(shop, client, session)
+    session = session_of(client)
+    home.shell("kill -9 $(pgrep -f '^postgres: walwriter')")
+    await_new_session(shop, client, session)
+    shop.settle(client)
+
+
+def a_move_and_a_release_end_protected(shop):
+    """After a planned move and a new version, the next failover still loses nothing."""
+    _, _, third, client = begin(shop)
+    shop.hosts.kith("volume", "move", VOLUME, third.name, "--wait")
+    shop.deploy(command=["sh", "-c", "exec docker-entrypoint.sh postgres -c work_mem=8MB"])
+    home, standby, other = shop.await_protection()
+    expect("the home", home.name, third.name)
+    shop.settle(client)
+    client = Client(other.address)
+    home.power_off()
+    await_takeover(shop, standby)
+    shop.settle(client)
+    shop.reboot(home)
+
+
+def lose_both(shop):
+    home, standby, third, client = begin(shop)
+    for server in (home, standby):
+        shop.set_partition(server, True)
+    standby.power_off()
+    home.power_off()
+    shop.reboot(standby)
+    wait("the death of the home", lambda: "no automatic failover" in shop.volume(third)["problem"], 60, 0.5)
+    expect_in("the problem", "rebooted", shop.volume(third)["problem"])
+    expect_in("the refusal", "accept that loss with --force", shop.refusal("volume", "promote", VOLUME))
+    return home, standby, client
+
+
+def both_hosts_lose_power(shop):
+    """Kith waits for the home, which has every commit."""
+    home, _, client = lose_both(shop)
+    shop.reboot(home)
+    expect("the home", shop.await_protection()[0].name, home.name)
+    shop.settle(client)
+
+
+def a_forced_promotion_states_its_loss(shop):
+    """If the home stays away, --force continues from the last snapshot, and its later commits are retained."""
+    home, standby, client = lose_both(shop)
+    shop.hosts.kith("volume", "promote", VOLUME, "--force", "--wait")
+    expect("the home", shop.await_protection()[0].name, standby.name)
+    client.finish()
+    expect("incidents", len(shop.volume()["lost_writes"]), 1)
+    shop.reboot(home)
+    retained = wait("the retained data", lambda: list_retained(shop), 120, 1)[0]
+    expect("their pg_wal", home.shell(f"find {home.data}/data/_pool/*/live-* -name pg_wal -printf %y"), "d")
+    shop.hosts.kith("volume", "discard", retained["id"])
+
+
+def unsuitable_settings_are_refused(shop):
+    """A setting in the command is refused at once. One in the configuration is reported, while the database serves."""
+    _, _, _, client = begin(shop)
+    for data, service, reason in (({"copies": 1, "sync": "postgres", "together": True}, {}, "data.together"),
+                                  ({"copies": 1, "sync": "postgres", "failover": "manual"}, {}, "failover: automatic"),
+                                  (None, {"command": "postgres -c wal_level=minimal -c max_wal_senders=0"}, "wal_level=minimal")):
+        expect_in("the refusal", reason, shop.refusal("deploy", "-f", shop.write_project(data, **service)))
+    with contextlib.closing(psycopg2.connect(**client.options)) as connection:
+        connection.autocommit = True
+        connection.cursor().execute("ALTER SYSTEM SET fsync = off")
+        connection.cursor().execute("SELECT pg_reload_conf()")
+        wait("the reason", lambda: "fsync=off" in shop.volume()["problem"], 60, 0.5)
+        client.await_commit()
+        connection.cursor().execute("ALTER SYSTEM RESET fsync")
+        connection.cursor().execute("SELECT pg_reload_conf()")
+    shop.await_protection()
+    shop.settle(client)
+
+
+def removing_the_key_puts_everything_back(shop):
+    """Without the key, the volume is an ordinary data directory. With it, the WAL moves out again."""
+    home, standby, _, client = begin(shop)
+    expect_in("the plan's suggestion", "`sync: postgres`", shop.deploy({"copies": 1}))
+    client.await_commit()
+    pgdata = shop.pgdata(home)
+    expect("pg_wal is a link", (pgdata / "pg_wal").is_symlink(), False)
+    for word in ("kith", "wal_keep_size"):
+        expect_not_in("postgresql.auto.conf", word, (pgdata / "postgresql.auto.conf").read_text())
+    for server in (home, standby):
+        wait("no WAL outside the pool", lambda s=server: not s.shell(f"ls {s.data}/data/_wal 2>/dev/null || true"), 30, 0.5)
+    expect("a receiver runs", shop.has_receiver(standby), False)
+    shop.deploy()
+    shop.await_protection()
+    expect("pg_wal is a link", (pgdata / "pg_wal").is_symlink(), True)
+    shop.settle(client)
+
+
+STEPS = [the_deploy_returns_with_a_protected_database, the_home_loses_power, the_standby_loses_power, the_home_is_cut_off,
+         the_disk_of_the_home_fails, a_session_outlives_restarts_of_kithd, waiting_clients_hold_every_connection, the_gate_is_reset,
+         a_move_and_a_release_end_protected, both_hosts_lose_power, a_forced_promotion_states_its_loss,
+         unsuitable_settings_are_refused, removing_the_key_puts_everything_back]
+
+
+def run_step(shop, step):
+    try:
+        shop.hosts.await_voters()
+        step(shop)
+    except Failed:
+        shop.show_state()
+        raise
+
+
+def main():
+    words = sys.argv[1:]
+    version = 18 if "18" in words else 15
+    enter_namespaces(version)
+    chosen = [step for step in STEPS if step.__name__ in words] or STEPS
+    with started_shop(version, plain_pools="plain" in words) as shop:
+        shop.deploy()
+        return story(*(functools.partial(functools.wraps(step)(lambda shop, step=step: run_step(shop, step)), shop) for step in chosen))
+
+
+if __name__ == "__main__":
+    finish(main)
