@@ -33,6 +33,7 @@ from bench_membership import IDLE_S, PARTS, PAUSES_S, SIZES, membership  # noqa:
 from bench_mesh import mesh  # noqa: E402
 from bench_messages import PARTS as MESSAGE_PARTS, messages  # noqa: E402
 from bench_place import place  # noqa: E402
+from bench_postgres import PARTS as POSTGRES_PARTS, postgres  # noqa: E402
 from bench_profile import profile  # noqa: E402
 from bench_instructions import instructions  # noqa: E402
 from bench_rivals import PARTS as RIVAL_PARTS, rivals  # noqa: E402
@@ -81,7 +82,7 @@ BENCHES = {"cluster": large_cluster, "data": data, "failover": of_kith(failover,
            "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": messages,
            "released": of_kith(released, 7), "rules": rules, "graph": graph, "stacks": stacks, "deploy": deploy, "logs": logs,
-           "ingress": ingress, "rivals": rivals, "instructions": instructions}
+           "ingress": ingress, "rivals": rivals, "instructions": instructions, "postgres": postgres}
 
 
 def words(known):
@@ -128,7 +129,7 @@ def options_of(arguments):
     if options.against and options.name != "data":
         parser.error("argument --against: only for data")
     known = {"messages": MESSAGE_PARTS, "deploy": DEPLOY_PARTS, "data": DATA_PARTS, "logs": LOG_PARTS,
-             "cluster": CLUSTER_PARTS, "rivals": RIVAL_PARTS}.get(options.name, PARTS)
+             "cluster": CLUSTER_PARTS, "rivals": RIVAL_PARTS, "postgres": POSTGRES_PARTS}.get(options.name, PARTS)
     try:
         options.rows = words(known)(options.rows) if options.rows else list(known)
     except argparse.ArgumentTypeError as e:

@@ -59,6 +59,8 @@ BUILDS = {
 # The packages reuse the release's objects.
 BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages", "build/debian13": "build/packages"}
 FURTHER_BUILDS = {
+    "cluster/data/long_postgres_sync.py": ("build/images",),
+    "cluster/data/long_postgres_wal.py": ("build/images",),
     "cluster/long_cost.py": ("build/replays",),
     "cluster/long_shutdown_order.py": ("build/packages",),
     "cluster/long_ssh_client.py": ("build/packages",),
@@ -67,13 +69,15 @@ FURTHER_BUILDS = {
     "cluster/long_packages.py": ("build/packages",),
     "cluster/stacks/long_applications.py": ("build/images",),
 }
-NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_release_seeds", "sim/long_volume_seeds"}
+NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_release_seeds", "sim/long_sync_seeds",
+                "sim/long_volume_seeds"}
 # The releases that each test upgrades from. The test finds their programs in variables such as $KITH_BUILD_0_2_0.
 TEST_UPGRADES = {
     "cluster/data/long_host_paths.py": "0.4.0",
     "cluster/data/long_mixed_failover.py": "0.4.0",
     "cluster/data/long_mixed_versions.py": "0.3.0",
     "cluster/data/long_operations.py": "0.4.0",
+    "cluster/data/long_postgres_wal.py": "0.4.0",
     "cluster/data/long_standby_idle.py": "0.4.0",
     "cluster/data/long_standby_limits.py": "0.3.0",
     "cluster/data/long_standby_mixed.py": "0.4.0",

@@ -60,6 +60,16 @@ class Client:
         except psycopg2.Error as error:
             raise Failed(str(error)) from error
 
+    def administer(self, *statements: str) -> None:
+        """Runs each outside a transaction, as ALTER SYSTEM requires."""
+        try:
+            with contextlib.closing(psycopg2.connect(**self.options)) as connection:
+                connection.autocommit = True
+                for statement in statements:
+                    connection.cursor().execute(statement)
+        except psycopg2.Error as error:
+            raise Failed(str(error)) from error
+
     def create_table(self) -> bool:
         return bool(self.execute("CREATE TABLE IF NOT EXISTS numbers (n bigint); SELECT 1"))
 

@@ -78,6 +78,12 @@ def patroni(page, _lab):
         page.delegate(start, "test/bench/bench_patroni.py")
 
 
+@scenario("docs/guides/operate/postgres.md")
+def postgres(page, _lab):
+    for start in ("kith volumes", "kith volume promote"):  # the lab's images are stand-ins
+        page.delegate(start, "test/cluster/data/long_postgres_sync.py")
+
+
 @scenario("docs/guides/operate/dashboard.md")
 def dashboard(page, lab):
     tunnel = page.start("kith dashboard").await_output("Ctrl-C")

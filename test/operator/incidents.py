@@ -116,7 +116,7 @@ class Incident:
         if not self.budget.loss_s or not self.justifies_failover(now) or not (self.project.fails_over(role) or project.fails_over(role)):
             return None
         is_alone = self.alone_until == math.inf
-        if is_alone and not self.hits(role):
+        if (is_alone and not self.hits(role)) or (self.project.is_synchronous(role) and project.is_synchronous(role)):
             return None
         since = self.copied_until()
         if not is_alone:  # the store may have moved to the host since, and may fail over more than once

@@ -43,6 +43,7 @@ class Project:
     migration: str  # KIND-NUMBER; empty without the service
     copies: str = "off"  # or the kind of failover
     together: bool = False  # the stores with copies fail over at one instant
+    sync: bool = False  # PostgreSQL has `data.sync` while the other keys permit it
     pooled: bool = False  # the site keeps its connections to the database
     backups: bool = False
     backup_hook: bool = False  # the worker has one that works only in this release's image
@@ -82,6 +83,9 @@ class Project:
 
     def fails_over(self, role: str) -> bool:
         return self.copies == "automatic" and self.protects(role)
+
+    def is_synchronous(self, role: str) -> bool:
+        return self.sync and role == "db" and self.fails_over(role) and not self.together
 
 
 class Checkout:
@@ -155,6 +159,8 @@ class Checkout:
                 roles[role]["x-kith"]["data"] = {"copies": 1, "every": "5s", "failover": project.copies}
                 if project.together:
                     roles[role]["x-kith"]["data"]["together"] = True
+                if project.is_synchronous(role):
+                    roles[role]["x-kith"]["data"]["sync"] = "postgres"
                 if project.tuned:
                     roles[role]["x-kith"]["data"]["lease"] = "8s"
                 if project.failover_wait:

@@ -139,6 +139,8 @@ def draw(seed: int, coverage: Coverage, with_docker: bool) -> Sequence:
     if rng.random() < 0.12:
         start.update(database="postgres", migrate="yes")
     sequence = Sequence(start, list(draw_steps(rng, coverage, DRAWN, start["copies"], overlap=0.2)))
+    if sequence.has("synchronous"):
+        start.update(database="postgres", migrate="yes")
     if sequence.has("missing-disk"):
         start["disks"] = "2"
     if sequence.has("upgrade"):

@@ -117,6 +117,18 @@ static const struct compose_at *find_position(const struct tree *node, struct sp
     return is_at(node->key_at, at) ? &node->key_at : is_at(node->at, at) ? &node->at : NULL;
 }
 
+/* The daemon cannot check it, because it is sealed. */
+static void validate_command(struct translation *t, const struct tree *extension)
+{
+    const struct bundle *b = t->bundle;
+    const char *conflict = service_data_find_sync_conflict(t->spec, b->command, b->command_n);
+
+    if (!conflict)
+        conflict = service_data_find_sync_conflict(t->spec, b->entrypoint, b->entrypoint_n);
+    if (conflict)
+        compose_error(t->c, extension->key_at, SERVICE_DATA_SYNC_CONFLICT, conflict);
+}
+
 void translate_extension(struct translation *t)
 {
     const struct tree *extension = tree_get(t->service, "x-kith");
@@ -152,6 +164,7 @@ void translate_extension(struct translation *t)
         compose_error(t->c, at ? *at : (struct compose_at){extension->at.source, errors.list[i].at},
                       "x-kith: %s", errors.list[i].message);
     }
+    validate_command(t, extension);
 }
 
 /* ---- the defaults of a stack ---- */

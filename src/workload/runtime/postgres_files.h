@@ -39,7 +39,7 @@ struct wal_name wal_format_name(uint32_t timeline, uint64_t lsn, uint32_t segmen
 bool wal_is_page_at(const uint8_t *page, uint64_t lsn);
 /* The same for the segment's first page. */
 bool wal_is_used(int dir, const struct wal_segment *segment);
-/* Returns the position of the first missing segment from `lsn` up to the last one that is used, or 0. */
+/* Returns the position of the first missing or unfinished segment from `lsn` up to the last used one, or 0. */
 uint64_t wal_find_gap(int dir, const struct wal_listing *all, uint64_t lsn);
 
 /* Returns where recovery of this data directory begins, or 0 if it has no control file. */

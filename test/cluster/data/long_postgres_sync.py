@@ -4,14 +4,13 @@
 Each step begins and ends with three working servers and a protected database. `plain` uses pools without btrfs.
 """
 import contextlib
-import functools
 import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from sync_lab import VOLUME, Client, enter_namespaces, psycopg2, started_shop  # noqa: E402
+from sync_lab import VOLUME, Client, enter_namespaces, psycopg2, run_steps, started_shop  # noqa: E402
 
-from cluster import Failed, expect, expect_in, expect_not_in, finish, story, wait  # noqa: E402
+from cluster import expect, expect_in, expect_not_in, finish, wait  # noqa: E402
 
 
 def begin(shop):
@@ -136,10 +135,7 @@ def the_gate_is_reset(shop):
     """After ALTER SYSTEM RESET ALL, and after the crash of a backend, a new session begins."""
     home, _, _, client = begin(shop)
     session = session_of(client)
-    with contextlib.closing(psycopg2.connect(**client.options)) as connection:
-        connection.autocommit = True
-        connection.cursor().execute("ALTER SYSTEM RESET ALL")
-        connection.cursor().execute("SELECT pg_reload_conf()")
+    client.administer("ALTER SYSTEM RESET ALL", "SELECT pg_reload_conf()")
     await_new_session(shop, client, session)
     session = session_of(client)
     home.shell("kill -9 $(pgrep -f '^postgres: walwriter')")
@@ -203,14 +199,10 @@ def unsuitable_settings_are_refused(shop):
                                   ({"copies": 1, "sync": "postgres", "failover": "manual"}, {}, "failover: automatic"),
                                   (None, {"command": "postgres -c wal_level=minimal -c max_wal_senders=0"}, "wal_level=minimal")):
         expect_in("the refusal", reason, shop.refusal("deploy", "-f", shop.write_project(data, **service)))
-    with contextlib.closing(psycopg2.connect(**client.options)) as connection:
-        connection.autocommit = True
-        connection.cursor().execute("ALTER SYSTEM SET fsync = off")
-        connection.cursor().execute("SELECT pg_reload_conf()")
-        wait("the reason", lambda: "fsync=off" in shop.volume()["problem"], 60, 0.5)
-        client.await_commit()
-        connection.cursor().execute("ALTER SYSTEM RESET fsync")
-        connection.cursor().execute("SELECT pg_reload_conf()")
+    client.administer("ALTER SYSTEM SET fsync = off", "SELECT pg_reload_conf()")
+    wait("the reason", lambda: "fsync=off" in shop.volume()["problem"], 60, 0.5)
+    client.await_commit()
+    client.administer("ALTER SYSTEM RESET fsync", "SELECT pg_reload_conf()")
     shop.await_protection()
     shop.settle(client)
 
@@ -239,23 +231,12 @@ STEPS = [the_deploy_returns_with_a_protected_database, the_home_loses_power, the
          unsuitable_settings_are_refused, removing_the_key_puts_everything_back]
 
 
-def run_step(shop, step):
-    try:
-        shop.hosts.await_voters()
-        step(shop)
-    except Failed:
-        shop.show_state()
-        raise
-
-
 def main():
-    words = sys.argv[1:]
-    version = 18 if "18" in words else 15
+    version = 18 if "18" in sys.argv else 15
     enter_namespaces(version)
-    chosen = [step for step in STEPS if step.__name__ in words] or STEPS
-    with started_shop(version, plain_pools="plain" in words) as shop:
+    with started_shop(version, plain_pools="plain" in sys.argv) as shop:
         shop.deploy()
-        return story(*(functools.partial(functools.wraps(step)(lambda shop, step=step: run_step(shop, step)), shop) for step in chosen))
+        return run_steps(shop, *STEPS)
 
 
 if __name__ == "__main__":

@@ -205,6 +205,13 @@ def copies(world: World, failover: str) -> None:
         wait(lambda: all(v["state"] == "ready" for v in world.query("volumes") or []), 60)
 
 
+@step("protection", ("on", "on", "off"), needs=("copies automatic",), changes_stack=True)
+def synchronous(world: World, state: str) -> None:
+    """From now on, a failover may lose no order."""
+    require(world.project.postgres and not world.upgrades)
+    edit(world, sync=state == "on")
+
+
 @step("protection", ("on", "on", "off"), changes_stack=True)
 def backups(world: World, state: str) -> None:
     edit(world, backups=state == "on")

@@ -25,6 +25,11 @@ def settle(world: World, name: str, argument: str = "") -> None:
         world.recent += [name, *[f"{name}-{argument}"] * bool(argument)]
 
 
+def list_unprotected(world: World) -> list[str]:
+    return [volume["problem"] or volume["name"] for volume in world.query("volumes") or []
+            if volume["name"] == f"{STACK}_orders" and not volume.get("sync", {}).get("protected")]
+
+
 def await_copies(world: World) -> None:
     """The budgets assume that a converged cluster has its standby copies."""
     if stores := [store for store, role in STORES.items() if world.project.has_copy(role)]:
@@ -32,6 +37,8 @@ def await_copies(world: World) -> None:
             f"no other disk has recent {store}" for store in stores if not find_standbys(world, store, world.converged)],
             world.clock.stretch(CONVERGE_S)))
         time.sleep(UNCOPIED_S)
+    if world.project.is_synchronous("db"):
+        demand(world, "no-recovery", "sync", persists(lambda: list_unprotected(world), world.clock.stretch(CONVERGE_S)))
 
 
 def begin_incident(world: World, fault: str, servers: list[Server]) -> Incident:

@@ -2,12 +2,13 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +17,7 @@ from postgres_hosts import PASSWORD, Client, psycopg2  # noqa: E402
 from server_hosts import Hosts, started_hosts  # noqa: E402
 
 import postgres_images  # noqa: E402
-from cluster import Failed, Skipped, expect, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, story, wait  # noqa: E402
 from copy_lab import isolate_mounts  # noqa: E402
 from servers import Server, apply_network_faults  # noqa: E402
 
@@ -47,10 +48,13 @@ class Shop:
     def __init__(self, hosts: Hosts, version: int) -> None:
         self.hosts, self.servers, self.version = hosts, hosts.servers, version
 
+    def image(self) -> str:
+        return str(json.loads(os.environ[IMAGES])[str(self.version)])
+
     def write_project(self, data: dict[str, Any] | None = None, **service: Any) -> str:
         file = self.hosts.directory / "compose.yaml"
         file.write_text(json.dumps({"name": "shop", "volumes": {"rows": {}}, "services": {"db": {
-            "image": json.loads(os.environ[IMAGES])[str(self.version)], "restart": "always", "ports": ["5432:5432"],
+            "image": self.image(), "restart": "always", "ports": ["5432:5432"],
             "environment": {"POSTGRES_PASSWORD": PASSWORD}, "volumes": [f"rows:{MOUNT_POINTS[self.version]}"],
             "healthcheck": {"test": "pg_isready -h 127.0.0.1", "interval": "10s", "start_period": "2m", "start_interval": "1s"},
             "x-kith": {"data": data or {"copies": 1, "sync": "postgres"}}, **service}}}))
@@ -136,3 +140,20 @@ class Shop:
 def started_shop(version: int = 15, disks: int = 1, plain_pools: bool = False) -> Iterator[Shop]:
     with started_hosts(disks, plain_pools=plain_pools) as hosts:
         yield Shop(hosts, version)
+
+
+def run_steps(shop: Shop, *steps: Callable[[Shop], None]) -> Any:
+    """Runs those that the command line names, or else all. Each begins with three voters."""
+    def bind(step: Callable[[Shop], None]) -> Callable[[], None]:
+        @functools.wraps(step)
+        def run(shop: Shop) -> None:
+            try:
+                shop.hosts.await_voters()
+                step(shop)
+            except Failed:
+                shop.show_state()
+                raise
+
+        return functools.partial(run, shop)
+
+    return story(*map(bind, [step for step in steps if step.__name__ in sys.argv] or steps))

@@ -1,7 +1,10 @@
 #include "core/control/catalog/service_data.h"
 
 #include "core/control/catalog/spec_cache.h"
+#include "core/control/catalog/volumes.h"
 #include "core/wire/mount_traits.h"
+
+#include <string.h>
 
 #define YES     DATA_INCLUDED
 #define NO_NEED DATA_NOT_NEEDED
@@ -250,6 +253,41 @@ const char *service_data_refuse_clone(const struct service_spec *spec,
                     "%s is not cloned, and " BYTES_FMT
                     " writes to it: give the clone another path, or mount it read-only",
                     describe_item(&item, mem), BYTES_ARG(originals[k]->name));
+        }
+    }
+    return NULL;
+}
+
+/* PostgreSQL reads a dash in an option's name as an underscore. */
+static bool has_setting(struct bytes word, const char *setting)
+{
+    size_t len = strlen(setting);
+
+    for (size_t start = 0; start + len <= word.len; start++) {
+        size_t i = 0;
+
+        while (i < len && (word.data[start + i] == '-' ? '_' : word.data[start + i]) == setting[i])
+            i++;
+        if (i == len)
+            return true;
+    }
+    return false;
+}
+
+const char *service_data_find_sync_conflict(const struct service_spec *spec,
+                                            const struct bytes *argv, uint32_t argv_n)
+{
+    static const char *const settings[] = {"wal_level=minimal", "max_wal_senders=0", "fsync=off"};
+
+    if (!spec_syncs_postgres(spec))
+        return NULL;
+    /* Without a standby, only a restore to a time needs the WAL. */
+    size_t count = spec->copies->count ? sizeof(settings) / sizeof(*settings) : 1;
+
+    for (size_t i = 0; i < count; i++) {
+        for (uint32_t k = 0; k < argv_n; k++) {
+            if (has_setting(argv[k], settings[i]))
+                return settings[i];
         }
     }
     return NULL;

@@ -114,4 +114,11 @@ const char *service_data_refuse_clone(const struct service_spec *spec,
                                       const struct service_spec *const *originals,
                                       uint32_t originals_n, struct arena *mem);
 
+#define SERVICE_DATA_SYNC_CONFLICT "data.sync cannot work with %s: remove that from the command"
+
+/* Returns a setting in this command line of `spec` that rules out its `data.sync`, or NULL. The same settings in a
+ * configuration file are only found, and reported, once the server runs. */
+const char *service_data_find_sync_conflict(const struct service_spec *spec,
+                                            const struct bytes *argv, uint32_t argv_n);
+
 #endif

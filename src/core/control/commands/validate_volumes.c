@@ -131,31 +131,10 @@ static bool validate_copies(const struct service_spec *spec, struct buf *why)
     return !why->len;
 }
 
-/* Later checks find the same settings in a configuration file, and report them. */
-static const char *find_refused_setting(const struct service_spec *spec, struct arena *mem)
-{
-    static const char *const refused[] = {"wal_level=minimal", "max_wal_senders=0", "fsync=off"};
-    size_t count = spec->copies->count ? sizeof(refused) / sizeof(*refused) : 1;
-
-    for (uint32_t k = 0; k < spec->argv_n; k++) {
-        char *word = arena_str(mem, spec->argv[k]);
-
-        for (char *dash = word; (dash = strchr(dash, '-'));)
-            *dash = '_';
-        for (size_t j = 0; j < count; j++) {
-            if (strstr(word, refused[j]))
-                return refused[j];
-        }
-    }
-    return NULL;
-}
-
 static bool validate_sync(const struct service_spec *spec, struct buf *why)
 {
-    struct arena mem = {0};
-    const char *setting = find_refused_setting(spec, &mem);
+    const char *conflict = service_data_find_sync_conflict(spec, spec->argv, spec->argv_n);
 
-    arena_deinit(&mem);
     if (!spec->container.image.len || spec->job.kind != JOB_KIND_NONE)
         buf_str(why, "data.sync is for a container that runs a PostgreSQL server");
     else if (!spec_has_volumes(spec))
@@ -171,8 +150,8 @@ static bool validate_sync(const struct service_spec *spec, struct buf *why)
     else if (spec->copies->count && spec->network.mode != NETWORK_MODE_PRIVATE)
         buf_str(why, "data.sync needs a private network, which encrypts the WAL between hosts: "
                      "add `networks`, or remove `network_mode`");
-    else if (setting)
-        buf_printf(why, "data.sync cannot work with %s: remove that from the command", setting);
+    else if (conflict)
+        buf_printf(why, SERVICE_DATA_SYNC_CONFLICT, conflict);
     return !why->len;
 }
 

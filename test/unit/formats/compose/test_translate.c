@@ -123,6 +123,19 @@ static void services_with_data_inherit_the_defaults_of_the_stack(void **state)
     assert_null(strstr(strstr(buf_cstr(&l.c.errors), "data.together") + 1, "data.together"));
 }
 
+static void a_command_that_rules_out_sync_is_refused(void **state)
+{
+    (void)state;
+    refuse("services: {a: {image: a, volumes: [/v], command: postgres --wal-level=minimal,\n"
+           "               x-kith: {data: {sync: postgres}}}}",
+           (struct translate_options){0}, "cannot work with wal_level=minimal");
+    refuse("services: {a: {image: a, volumes: [/v], entrypoint: [sh, -c, 'postgres -c fsync=off'],\n"
+           "               x-kith: {data: {copies: 1, sync: postgres}}}}",
+           (struct translate_options){0}, "cannot work with fsync=off");
+    plain("services: {a: {image: a, volumes: [/v], command: postgres -c max_wal_senders=0,\n"
+          "               x-kith: {data: {sync: postgres}}}}");
+}
+
 static void local_paths_become_content_or_volumes(void **state)
 {
     (void)state;
@@ -730,6 +743,7 @@ int main(void)
         cmocka_unit_test(a_named_container_without_ports_is_a_singleton),
         cmocka_unit_test(swap_and_cpu_shares_are_limits),
         cmocka_unit_test(services_with_data_inherit_the_defaults_of_the_stack),
+        cmocka_unit_test(a_command_that_rules_out_sync_is_refused),
         cmocka_unit_test(local_paths_become_content_or_volumes),
         cmocka_unit_test(volumes_are_named_as_in_docker),
         cmocka_unit_test(a_bad_volume_size_gets_both_bounds),

@@ -1,0 +1,176 @@
+#!/usr/bin/python3
+"""long_postgres_wal.py [plain] [STEP...]: the WAL outside the pool is in every snapshot, and survives its moves.
+
+$KITH_SNAPSHOTS is the number of snapshots to recover, and $KITH_ROUNDS that of power losses in each direction.
+$KITH_BUILD_0_4_0 has the programs of that release.
+"""
+import contextlib
+import itertools
+import os
+import random
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
+from sync_lab import PASSWORD, Client, enter_namespaces, run_steps, started_shop  # noqa: E402
+
+from cluster import Failed, Skipped, expect, expect_in, expect_not_in, finish, wait  # noqa: E402
+from copy_lab import sh  # noqa: E402
+
+PROGRAMS = "/usr/lib/postgresql/15/bin"
+SYNC = {"copies": 1, "sync": "postgres", "every": "1s"}
+# Each transaction of pgbench adds one amount to all four tables.
+IS_CONSISTENT = ("SELECT 'balanced=' || (count(DISTINCT total) = 1) FROM (SELECT sum(abalance) total FROM pgbench_accounts UNION ALL "
+                 "SELECT sum(tbalance) FROM pgbench_tellers UNION ALL SELECT sum(bbalance) FROM pgbench_branches UNION ALL "
+                 "SELECT coalesce(sum(delta), 0) FROM pgbench_history) totals\n"
+                 "SELECT bt_index_parent_check('pgbench_accounts_pkey', true), 'indexed=' || true\n")
+
+
+def expect_recovery(pgdata):
+    """Starts a copy of that directory with Debian's PostgreSQL, which knows nothing of Kith."""
+    expect("pg_wal is a link", (pgdata / "pg_wal").is_symlink(), False)
+    for name in ("postgresql.auto.conf", "pg_hba.conf"):
+        expect_not_in(name, "kith", (pgdata / name).read_text())
+    (pgdata / "postmaster.pid").unlink(missing_ok=True)
+    sh("chown", "-R", "nobody", str(pgdata.parent))
+    done = subprocess.run([f"{PROGRAMS}/postgres", "--single", "-F", "-D", pgdata, "postgres"], input=IS_CONSISTENT, user="nobody",
+                          cwd="/", capture_output=True, text=True, timeout=120, check=False)
+    for result in ("balanced=true", "indexed=true"):
+        expect_in("the recovered database", result, done.stdout + done.stderr)
+
+
+@contextlib.contextmanager
+def checkpointing_load(server, client):
+    pgbench = ["env", f"PGPASSWORD={PASSWORD}", f"{PROGRAMS}/pgbench", "-h", server.address, "-U", "postgres"]
+    sh(*pgbench, "-qi")
+    client.administer("CREATE EXTENSION IF NOT EXISTS amcheck", "CHECKPOINT")
+    stopped = threading.Event()
+
+    def checkpoint():
+        while not stopped.wait(0.3):
+            client.administer("SELECT pg_switch_wal()", "CHECKPOINT")
+
+    thread = threading.Thread(target=checkpoint)
+    with subprocess.Popen([*pgbench, "-n", "-c", "2", "-R", "100", "-T", "7200"], stdout=subprocess.DEVNULL) as load:
+        thread.start()
+        try:
+            yield
+            expect("the load runs", (load.poll(), thread.is_alive()), (None, True))
+        finally:
+            stopped.set()
+            thread.join()
+            load.kill()
+
+
+def every_snapshot_recovers(shop):
+    """The standby's snapshots are ordinary data directories, although the server recycles segments all the time."""
+    shop.deploy(SYNC, command="postgres -c min_wal_size=32MB")
+    home, standby, _ = shop.await_protection()
+    client = Client(home.address)
+    pool = Path(f"/proc/{standby.init}/root{standby.data}/data/_pool")
+    with checkpointing_load(home, client):
+        seen = set()
+
+        def copy_next(target):
+            snapshot = max(pool.glob("*/snap/*/d/*/data/PG_VERSION"), key=lambda path: path.parents[3].stat().st_mtime).parent
+            if snapshot in seen:
+                return False
+            seen.add(snapshot)
+            sh("rm", "-rf", str(target))
+            return subprocess.run(["cp", "-a", snapshot, target], capture_output=True, check=False).returncode == 0 and snapshot.exists()
+
+        for number in range(-2, int(os.environ.get("KITH_SNAPSHOTS", "10"))):
+            with tempfile.TemporaryDirectory() as directory:
+                wait("another snapshot", lambda: copy_next(Path(directory, "data")), 120, 0.2)  # noqa: B023
+                if number >= 0:  # the first ones may be older than the tables
+                    expect_recovery(Path(directory, "data"))
+    shop.settle(client)
+
+
+def deploy_in_background(shop, data):
+    def deploy():
+        with contextlib.suppress(Failed):
+            shop.deploy(data)
+
+    thread = threading.Thread(target=deploy, daemon=True)
+    thread.start()
+    return thread
+
+
+def power_is_lost_while_the_wal_moves(shop):
+    """In both directions, at a random moment after the server has stopped. Without copies, only this host has the commits."""
+    rng, with_key, without_key = random.Random(int(os.environ.get("KITH_SEED", "1"))), {"sync": "postgres", "snapshots": 1}, {"snapshots": 1}
+    shop.deploy(with_key)
+    home = shop.named(shop.volume()["host"])
+    other = next(server for server in shop.servers if server is not home)
+    for data in itertools.islice(itertools.cycle((without_key, with_key)), 2 * int(os.environ.get("KITH_ROUNDS", "2"))):
+        client = Client(other.address)
+        client.administer(*["SELECT pg_switch_wal(), pg_current_xact_id()"] * 8)
+        layout = shop.pgdata(home).parent / "postgres"
+        server = home.shell("pgrep -of '^postgres: checkpointer'").strip()
+        deploying = deploy_in_background(shop, data)
+        wait("the move", lambda: layout.exists() if data is with_key  # noqa: B023
+             else not Path(f"/proc/{home.init}/root/proc/{server}").exists(), 120, 0.002)  # noqa: B023
+        time.sleep(rng.choice((0, 0.01, 0.05, 0.2)))
+        shop.reboot(home)
+        deploying.join()
+        shop.hosts.await_voters()
+        shop.deploy(data)
+        shop.settle(client)
+        expect("pg_wal is a link", (shop.pgdata(home) / "pg_wal").is_symlink(), data is with_key)
+
+
+@contextlib.contextmanager
+def released_daemon(shop, server):
+    """Reboots the server into release 0.4.0, and then back."""
+    if not (release := os.environ.get("KITH_BUILD_0_4_0")):
+        raise Skipped("$KITH_BUILD_0_4_0 is not set")
+    build, server.build = server.build, release
+    shop.reboot(server)
+    yield
+    server.build = build
+    shop.reboot(server)
+    shop.hosts.await_voters()
+
+
+def an_older_daemon_starts_nothing_without_the_wal(shop):
+    """The host loses power and returns with 0.4.0, which neither serves nor initializes the database."""
+    shop.deploy({"sync": "postgres", "snapshots": 1})
+    home = shop.named(shop.volume()["host"])
+    client = Client(next(server for server in shop.servers if server is not home).address)
+    identifier = client.execute("SELECT system_identifier FROM pg_control_system()")
+    with released_daemon(shop, home):
+        commits = len(client.acknowledged)
+        time.sleep(20)
+        expect("commits", len(client.acknowledged), commits)
+    shop.settle(client)
+    expect("the database", client.execute("SELECT system_identifier FROM pg_control_system()"), identifier)
+
+
+def the_key_is_refused_beside_an_older_host(shop):
+    """Such a host would promote a copy without its WAL."""
+    shop.deploy({"snapshots": 1})
+    home = shop.named(shop.volume()["host"])
+    older = [server for server in shop.servers if server is not home][-1]
+    client = Client(home.address)
+    started = client.execute("SELECT pg_postmaster_start_time()")
+    with released_daemon(shop, older):
+        shop.hosts.await_voters()
+        expect_in("the refusal", older.name, shop.refusal("deploy", "-f", shop.write_project()))
+    expect("the start of the server", client.execute("SELECT pg_postmaster_start_time()"), started)
+    shop.settle(client)
+
+
+def main():
+    enter_namespaces(15)
+    with started_shop(plain_pools="plain" in sys.argv) as shop:
+        return run_steps(shop, every_snapshot_recovers, power_is_lost_while_the_wal_moves, an_older_daemon_starts_nothing_without_the_wal,
+                         the_key_is_refused_beside_an_older_host)
+
+
+if __name__ == "__main__":
+    finish(main)
