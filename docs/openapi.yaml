@@ -5118,6 +5118,10 @@ paths:
         in: query
         description: 'The name or ID of the host. Default: the standby with the newest copy.'
         schema: {type: string}
+      - name: force
+        in: query
+        description: Promote even a copy that lacks commits of a database with `data.sync`.
+        schema: {type: boolean}
       - {$ref: '#/components/parameters/id'}
       - {$ref: '#/components/parameters/timeout'}
       responses:
@@ -6531,6 +6535,13 @@ components:
         realm_copy: {$ref: '#/components/schemas/VolumeCopy', description: Its copy in a standby cluster. `host` is the name of the bridge.}
         copies_wanted: {type: integer}
         failover: {type: string, enum: [automatic, manual, ''], description: Empty without standby copies.}
+        sync:
+          type: object
+          description: Only for a database that has `data.sync` and copies.
+          properties:
+            protected: {type: boolean, description: A live standby has every acknowledged commit.}
+            standby: {type: string}
+            reason: {type: string, description: Why it is unprotected.}
         aside: {type: array, items: {type: string}, description: The hosts that retain data from before a failover.}
         lost_writes:
           type: array

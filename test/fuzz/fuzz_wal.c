@@ -6,7 +6,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-#define SEGMENT_BYTES (4 * WAL_PAGE_BYTES)
+#define SEGMENT_BYTES  (4 * WAL_PAGE_BYTES)
 #define INPUT_PER_PAGE 256 /* the rest of a page is zeros, so that a short input spans several */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -411,7 +411,8 @@ static void write_data(struct buf *out, const struct service_spec *s)
             print_ms(out, s->copies->failover_wait_ms);
         }
         buf_printf(out, ", failover: %s, snapshots: %u%s%s}\n",
-                   s->copies->manual ? "manual" : "automatic", s->copies->snapshots, together, sync);
+                   s->copies->manual ? "manual" : "automatic", s->copies->snapshots, together,
+                   sync);
     } else if (s->data_wait_ms) {
         buf_str(out, "data: {state: ");
         print_ms(out, s->data_wait_ms);

@@ -144,8 +144,7 @@ static int make_bundle(struct start *s)
 {
     struct stat root;
     remove_bundle(s);
-    if (!rundir_make(bundles_path(s), 0700) ||
-        mkdir(s->run->dir, 0700) != 0 ||
+    if (!rundir_make(bundles_path(s), 0700) || mkdir(s->run->dir, 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/root", s->run->dir), 0755) != 0 ||
         mkdir(arena_printf(s->mem, "%s/" CONTAINER_ETC, s->run->dir), 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/runc", s->run->dir), 0755) != 0)

@@ -88,7 +88,8 @@ static int move_out(struct postgres_run *p, struct container_plan *plan,
 
     for (char *slash; (slash = strchr(name, '/'));)
         *slash = '.';
-    struct postgres_layout layout = {found.below, bytes_str(name), plan->intent->postgres.keeps_wal};
+    struct postgres_layout layout = {found.below, bytes_str(name),
+                                     plan->intent->postgres.keeps_wal};
 
     p->volume = make_pool_path(p->wal.data, target, mem);
     p->lock = -1;

@@ -23,7 +23,8 @@ static const struct {
     const char *file, *start, *end;
     bool goes_first;
 } lines[] = {
-    [POSTGRES_LINE_GATE] = {POSTGRES_AUTO_CONF, GATE_SETTING " = '" POSTGRES_RECEIVER_PREFIX, "'\n"},
+    [POSTGRES_LINE_GATE] = {POSTGRES_AUTO_CONF, GATE_SETTING " = '" POSTGRES_RECEIVER_PREFIX,
+                            "'\n"},
     [POSTGRES_LINE_WAL_KEEP] = {POSTGRES_AUTO_CONF,
                                 "wal_keep_size = '" NUMBER_OF(POSTGRES_WAL_KEEP_MB) "MB'", "\n"},
     [POSTGRES_LINE_HBA] = {"pg_hba.conf", POSTGRES_HBA_RULE " # data.sync", "\n", true},

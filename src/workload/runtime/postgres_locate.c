@@ -37,7 +37,8 @@ static struct bytes trim_slashes(struct bytes path)
 struct postgres_location postgres_locate(const struct postgres_container *c, struct arena *mem)
 {
     const struct container_spec *spec = &c->intent->container;
-    struct postgres_location found = {.path = trim_slashes(postgres_find_variable(c, "PGDATA", mem))};
+    struct postgres_location found = {.path =
+                                          trim_slashes(postgres_find_variable(c, "PGDATA", mem))};
     size_t longest = 0;
 
     for (uint32_t i = 0; i < spec->mounts_n; i++) {
@@ -54,6 +55,7 @@ struct postgres_location postgres_locate(const struct postgres_container *c, str
         arena_printf(mem, BYTES_FMT BYTES_FMT, BYTES_ARG(found.mount->subpath),
                      BYTES_ARG(bytes_of(found.path.data + longest, found.path.len - longest))));
 
-    found.below = below.len && below.data[0] == '/' ? bytes_of(below.data + 1, below.len - 1) : below;
+    found.below =
+        below.len && below.data[0] == '/' ? bytes_of(below.data + 1, below.len - 1) : below;
     return found;
 }

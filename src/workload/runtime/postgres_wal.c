@@ -57,9 +57,9 @@ static const char *path_in(const struct postgres_wal *w, int dir, const char *na
 
 static bool remove_tree(const char *path)
 {
-    struct spawn_plan rm = {.argv = (const char *[]){"rm", "-rf", "--one-file-system", "--", path,
-                                                     NULL},
-                            .sets_mask = true};
+    struct spawn_plan rm = {
+        .argv = (const char *[]){"rm", "-rf", "--one-file-system", "--", path, NULL},
+        .sets_mask = true};
 
     if (unlink(path) == 0 || errno == ENOENT || rmdir(path) == 0)
         return true;
@@ -400,14 +400,14 @@ static bool exchange_with_copy(struct postgres_wal *w, int pgdata, int source)
                            .needed_lsn = find_needed_lsn(w, pgdata, source),
                            .mem = w->mem};
     struct stat st;
-    bool ok = fstat(source, &st) == 0 &&
-              symlinkat(POSTGRES_WAL_MOUNT, w->volume, POSTGRES_WAL_MIRROR) == 0 &&
-              fchownat(w->volume, POSTGRES_WAL_MIRROR, st.st_uid, st.st_gid,
-                       AT_SYMLINK_NOFOLLOW) == 0 &&
-              write_layout(w) && create_holder(w, st.st_uid, st.st_gid) &&
-              (m.target = open(postgres_wal_path(w), DIRECTORY)) >= 0 &&
-              copy_ownership(m.target, source) && wal_mirror_copy_files(&m) &&
-              renameat2(w->volume, POSTGRES_WAL_MIRROR, pgdata, PG_WAL, RENAME_EXCHANGE) == 0;
+    bool ok =
+        fstat(source, &st) == 0 &&
+        symlinkat(POSTGRES_WAL_MOUNT, w->volume, POSTGRES_WAL_MIRROR) == 0 &&
+        fchownat(w->volume, POSTGRES_WAL_MIRROR, st.st_uid, st.st_gid, AT_SYMLINK_NOFOLLOW) == 0 &&
+        write_layout(w) && create_holder(w, st.st_uid, st.st_gid) &&
+        (m.target = open(postgres_wal_path(w), DIRECTORY)) >= 0 &&
+        copy_ownership(m.target, source) && wal_mirror_copy_files(&m) &&
+        renameat2(w->volume, POSTGRES_WAL_MIRROR, pgdata, PG_WAL, RENAME_EXCHANGE) == 0;
 
     return close_after(m.target, ok);
 }
@@ -423,11 +423,11 @@ static bool create_layout(struct postgres_wal *w, uid_t uid, gid_t gid)
         return close_after(pgdata, false);
     }
     int source = pgdata >= 0 ? open_subdirectory(pgdata, PG_WAL) : -1;
-    bool ok = remove_tree(path_in(w, w->volume, POSTGRES_WAL_MIRROR)) &&
-              (source >= 0 ? exchange_with_copy(w, pgdata, source)
-                           : create_holder(w, uid, gid) &&
-                                 mkdirat(w->volume, POSTGRES_WAL_MIRROR, 0700) == 0 &&
-                                 write_layout(w));
+    bool ok =
+        remove_tree(path_in(w, w->volume, POSTGRES_WAL_MIRROR)) &&
+        (source >= 0 ? exchange_with_copy(w, pgdata, source)
+                     : create_holder(w, uid, gid) &&
+                           mkdirat(w->volume, POSTGRES_WAL_MIRROR, 0700) == 0 && write_layout(w));
 
     return close_after(pgdata, close_after(source, ok)) ||
            fail_wal(w, "move the WAL out of the pool");
@@ -508,9 +508,8 @@ static bool seal_files(const struct postgres_wal *w, int pgdata)
 {
     if (!postgres_wal_is_outside(w))
         return errno == ENOENT;
-    struct wal_mirror m = {.source = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR),
-                           .target = -1,
-                           .mem = w->mem};
+    struct wal_mirror m = {
+        .source = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR), .target = -1, .mem = w->mem};
     bool ok = m.source >= 0 && pgdata >= 0 && remove_tree(path_in(w, pgdata, PG_WAL)) &&
               mkdirat(pgdata, PG_WAL, 0700) == 0 &&
               (m.target = open_subdirectory(pgdata, PG_WAL)) >= 0 &&

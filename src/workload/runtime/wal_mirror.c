@@ -170,7 +170,8 @@ static int open_copy(const struct wal_mirror *m, const char *name)
     if (!m->keeps_inodes && fstatat(m->target, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
         (st.st_nlink > 1 || !S_ISREG(st.st_mode)))
         (void)unlinkat(m->target, name, 0);
-    if (!m->keeps_inodes && !has_entry(m->target, name) && !create_empty(m->target, name, m->source))
+    if (!m->keeps_inodes && !has_entry(m->target, name) &&
+        !create_empty(m->target, name, m->source))
         return -1;
     return open_for_writing(m->target, name);
 }

@@ -152,8 +152,9 @@ bool pool_convert_switch(struct pool_set *s)
     const char *staged = pool_set_volume_path(s, &s->order->volume, STAGED);
 
     if (!is_converted(s)) {
-        bool is_named = strcmp(path, storage_volume_path(&s->job->mem, s->job->data,
-                                                         &s->order->volume, (struct bytes){0})) == 0;
+        bool is_named =
+            strcmp(path, storage_volume_path(&s->job->mem, s->job->data, &s->order->volume,
+                                             (struct bytes){0})) == 0;
 
         if ((is_named && !pool_wal_move_back(s->job, path)) ||
             !copy_volume(s, &(struct local_copy_pass){.strict = true}) || !stage_copy(s, staged))

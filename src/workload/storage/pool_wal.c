@@ -49,10 +49,10 @@ static bool lock_all(struct databases *ret, struct backup_job *job, const char *
 {
     struct backup_entries entries = backup_job_list(job, live);
 
-    *ret = (struct databases){
-        .job = job,
-        .items = arena_array(&job->mem, entries.count + 1, sizeof(*ret->items)),
-        .names = arena_array(&job->mem, entries.count + 1, sizeof(*ret->names))};
+    *ret =
+        (struct databases){.job = job,
+                           .items = arena_array(&job->mem, entries.count + 1, sizeof(*ret->items)),
+                           .names = arena_array(&job->mem, entries.count + 1, sizeof(*ret->names))};
     for (size_t i = 0; i < entries.count; i++) {
         const struct backup_entry *entry = &entries.items[i];
 
@@ -164,8 +164,9 @@ bool pool_wal_copy_parts(struct backup_job *job, bool (*copy)(struct backup_job 
         all.names[all.count] = arena_printf(&job->mem, "%s/" BACKUP_COPY "/" BYTES_FMT,
                                             job->workspace, BYTES_ARG(part->name));
         all.items[all.count] = make_wal(job);
-        ok = postgres_wal_open(&all.items[all.count++],
-                               storage_volume_path(&job->mem, job->data, &part->id, part->directory));
+        ok = postgres_wal_open(
+            &all.items[all.count++],
+            storage_volume_path(&job->mem, job->data, &part->id, part->directory));
     }
     ok = ok && apply_to_all(&all, postgres_wal_update_mirror) && copy(job);
     for (size_t i = 0; ok && i < all.count; i++)
@@ -225,9 +226,9 @@ bool pool_wal_check(struct backup_job *job, const char *live)
 bool pool_wal_delete(struct backup_job *job, const char *live, const struct ulid *volume)
 {
     const char *generation = strrchr(live, '/') + 1;
-    struct bytes prefix =
-        bytes_str(arena_printf(&job->mem, "%.*s.%s.%s", ULID_TEXT_LEN, generation - 1 - ULID_TEXT_LEN,
-                               generation, volume ? ulid_text(volume).s : ""));
+    struct bytes prefix = bytes_str(arena_printf(&job->mem, "%.*s.%s.%s", ULID_TEXT_LEN,
+                                                 generation - 1 - ULID_TEXT_LEN, generation,
+                                                 volume ? ulid_text(volume).s : ""));
     const char *parent = arena_printf(&job->mem, "%s/data/" POSTGRES_WAL_DIRECTORY, job->data);
     struct backup_entries all = backup_job_list(job, parent);
 

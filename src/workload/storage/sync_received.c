@@ -44,8 +44,9 @@ static struct received locate_session(struct pool_set *s)
 
     return (struct received){.job = s->job,
                              .set = s->directory,
-                             .directory = arena_printf(&s->job->mem, "%s/%s%s", parent_path(s->job),
-                                                       make_prefix(s), ulid_text(&offer->session).s),
+                             .directory =
+                                 arena_printf(&s->job->mem, "%s/%s%s", parent_path(s->job),
+                                              make_prefix(s), ulid_text(&offer->session).s),
                              .offer = *offer};
 }
 
@@ -98,7 +99,8 @@ static bool kill_receiver(struct backup_job *job, const char *directory)
     while ((lock = rundir_lock(directory)) < 0 && errno == EWOULDBLOCK) {
         struct arena mem = {0};
         char *start;
-        pid_t pid = (pid_t)strtol(arena_str(&mem, rundir_read(directory, PROCESS, &mem)), &start, 10);
+        pid_t pid =
+            (pid_t)strtol(arena_str(&mem, rundir_read(directory, PROCESS, &mem)), &start, 10);
 
         if (pid > 1 && procfs_start_time(pid) == strtoull(start, NULL, 10))
             kill(-pid, SIGKILL);
@@ -170,9 +172,8 @@ void sync_received_trim(const struct received *r, const char *view)
 }
 
 /* Runs wal_merge_check() or wal_merge_apply(). */
-static enum wal_merge_result
-run_merge(const struct received *r, const char *subvolume,
-          enum wal_merge_result (*step)(const struct wal_merge *m))
+static enum wal_merge_result run_merge(const struct received *r, const char *subvolume,
+                                       enum wal_merge_result (*step)(const struct wal_merge *m))
 {
     struct backup_job *job = r->job;
     struct wal_merge m = {
@@ -226,7 +227,8 @@ static bool begin_session(struct pool_set *s, const struct received *r)
     offer.password = (struct bytes){0};
     sync_offer_encode(&encoded, &offer);
     procfs_boot_id(boot_id);
-    errno = -file_make_directory(arena_printf(&s->job->mem, "%s/" RECEIVED_WAL, r->directory), 0700);
+    errno =
+        -file_make_directory(arena_printf(&s->job->mem, "%s/" RECEIVED_WAL, r->directory), 0700);
     int lock = errno ? -1 : rundir_lock(r->directory);
     bool ok = lock >= 0 &&
               rundir_write(r->directory, BOOT, bytes_str(boot_id), /* sync= */ true) == 0 &&
@@ -253,7 +255,8 @@ static bool report_end(struct pool_set *s, const char *why, bool is_lost)
 
 static const char *describe_exit(const struct received *r)
 {
-    char *errors = arena_str(&r->job->mem, rundir_read(r->directory, RECEIVED_ERRORS, &r->job->mem));
+    char *errors =
+        arena_str(&r->job->mem, rundir_read(r->directory, RECEIVED_ERRORS, &r->job->mem));
     const char *fatal = strstr(errors, "FATAL:  ");
 
     if (strstr(errors, "pg_hba.conf"))

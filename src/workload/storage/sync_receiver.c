@@ -45,11 +45,11 @@ static int report_error(const char *what)
 /* Returns the directory that the receiver writes to. Without overlayfs, it flushes. */
 static const char *mount_view(void)
 {
-    bool is_mounted =
-        mkdir("empty", 0700) == 0 && mkdir("work", 0700) == 0 && mkdir(VIEW, 0700) == 0 &&
-        unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
-        mount("kith", VIEW, "overlay", MS_NOSUID | MS_NODEV,
-              "volatile,lowerdir=empty,upperdir=" RECEIVED_WAL ",workdir=work") == 0;
+    bool is_mounted = mkdir("empty", 0700) == 0 && mkdir("work", 0700) == 0 &&
+                      mkdir(VIEW, 0700) == 0 && unshare(CLONE_NEWNS) == 0 &&
+                      mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
+                      mount("kith", VIEW, "overlay", MS_NOSUID | MS_NODEV,
+                            "volatile,lowerdir=empty,upperdir=" RECEIVED_WAL ",workdir=work") == 0;
 
     return is_mounted ? VIEW : RECEIVED_WAL;
 }
@@ -128,11 +128,11 @@ static struct mount_spec make_mount(const struct received *r, const char *name, 
 static int describe_container(const struct received *r, struct run_intent intent, const char *view)
 {
     struct arena *mem = &r->job->mem;
-    const char *connection = arena_printf(
-        mem,
-        "host=/sockets port=5432 user=" POSTGRES_ROLE " application_name=" POSTGRES_RECEIVER_PREFIX
-        "%s options=-cwal_sender_timeout=" SENDER_TIMEOUT,
-        ulid_text(&r->offer.session).s);
+    const char *connection = arena_printf(mem,
+                                          "host=/sockets port=5432 user=" POSTGRES_ROLE
+                                          " application_name=" POSTGRES_RECEIVER_PREFIX
+                                          "%s options=-cwal_sender_timeout=" SENDER_TIMEOUT,
+                                          ulid_text(&r->offer.session).s);
     struct bytes argv[] = {bytes_str("pg_receivewal"), bytes_str("--synchronous"),
                            bytes_str("--no-loop"),     bytes_str("--no-password"),
                            bytes_str("-D/wal"),        bytes_str("--dbname"),
@@ -194,12 +194,13 @@ static int supervise_receiver(const struct received *r, const struct run_intent 
     sigaddset(&exits, SIGCHLD);
     sigprocmask(SIG_BLOCK, &exits, NULL);
     errno = spawn_start(
-        &pid, &(struct spawn_plan){
-                  .argv = (const char *[]){r->job->kith_run, "once", r->job->data, NULL},
-                  .cwd = "/",
-                  .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_INHERIT, describe_container(r, *intent, view)},
-                  .fds_n = PROGRAM_FD + 1,
-                  .death_signal = SIGTERM});
+        &pid,
+        &(struct spawn_plan){
+            .argv = (const char *[]){r->job->kith_run, "once", r->job->data, NULL},
+            .cwd = "/",
+            .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_INHERIT, describe_container(r, *intent, view)},
+            .fds_n = PROGRAM_FD + 1,
+            .death_signal = SIGTERM});
     if (errno)
         return report_error("start the receiver");
     while (waitpid(pid, NULL, WNOHANG) == 0) {

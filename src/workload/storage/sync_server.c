@@ -56,8 +56,8 @@ struct server {
 
 static bool find_volume(struct server *v)
 {
-    const char *run = arena_printf(v->mem, "%s/run/%s", v->job->data,
-                                   ulid_text(&v->set->order->sync.instance).s);
+    const char *run =
+        arena_printf(v->mem, "%s/run/%s", v->job->data, ulid_text(&v->set->order->sync.instance).s);
     struct run_intent intent;
 
     if (!rundir_read_intent(run, &intent, v->mem) || !rundir_read_state(run, &v->state, v->mem) ||
@@ -133,9 +133,9 @@ static bool open_process(struct server *v, long inner_pid, struct process *ret)
     bool found = false;
 
     for (size_t i = 0; i < count && !found; i++)
-        found = (inner_pid ? read_inner_pid(v, all[i].pid) == inner_pid
-                           : is_sender(v, all[i].pid)) &&
-                process_open(ret, all[i].pid, all[i].start_time);
+        found =
+            (inner_pid ? read_inner_pid(v, all[i].pid) == inner_pid : is_sender(v, all[i].pid)) &&
+            process_open(ret, all[i].pid, all[i].start_time);
     mem_free(all);
     return found;
 }
@@ -327,12 +327,11 @@ static bool check_server(struct server *v)
         return false;
     randombytes_buf(random, sizeof(random));
     sodium_bin2hex(password, 33, random, sizeof(random));
-    const char *output =
-        run_sql(v,
-                arena_printf(v->mem, "\\set admits %s\n\\set password %s\n\\set keep_mb %d\n%s",
-                             admits ? "true" : "false", password, POSTGRES_WAL_KEEP_MB - 1,
-                             check_sql),
-                SQL_TIMEOUT);
+    const char *output = run_sql(
+        v,
+        arena_printf(v->mem, "\\set admits %s\n\\set password %s\n\\set keep_mb %d\n%s",
+                     admits ? "true" : "false", password, POSTGRES_WAL_KEEP_MB - 1, check_sql),
+        SQL_TIMEOUT);
 
     if (!output)
         return false;
@@ -451,11 +450,11 @@ static bool watch_sender(struct server *v)
 
 bool sync_server_run(struct pool_set *s)
 {
-    static bool (*const steps[])(struct server *v) = {[SYNC_STEP_UNGATE] = remove_gate,
-                                                      [SYNC_STEP_CHECK] = check_server,
-                                                      [SYNC_STEP_GATE] = add_gate,
-                                                      [SYNC_STEP_BARRIER] = await_barrier,
-                                                      [SYNC_STEP_WATCH] = watch_sender};
+    static bool (*const steps[])(struct server * v) = {[SYNC_STEP_UNGATE] = remove_gate,
+                                                       [SYNC_STEP_CHECK] = check_server,
+                                                       [SYNC_STEP_GATE] = add_gate,
+                                                       [SYNC_STEP_BARRIER] = await_barrier,
+                                                       [SYNC_STEP_WATCH] = watch_sender};
     struct backup_job *job = s->job;
     struct server v = {.set = s,
                        .job = job,

@@ -328,8 +328,9 @@ static int show_plan(struct kith *k, struct deploy_state *d)
     report_steps(
         plan, mixes_versions, "note",
         "the old and the new image overlap; if they must not, use one replica and `deploy.update_config.order: stop-first`");
-    report_steps(plan, could_sync, "note",
-                 "a failover loses the last commits; with `sync: postgres` under `data` it loses none");
+    report_steps(
+        plan, could_sync, "note",
+        "a failover loses the last commits; with `sync: postgres` under `data` it loses none");
     report_steps(plan, outruns_volumes, "note",
                  "after a failover, its rows can name files that the other volumes have lost");
     report_steps(plan, is_orphan, "warning", "no longer in the file; remove with --remove-orphans");

@@ -15,9 +15,10 @@ bool sync_status_has_commits(const struct catalog *c, const struct volume *v,
     struct arena mem = {0};
     struct copy_row row = copy_row_stored(c->state, node, &v->pool.set, &mem);
     bool has_wal = ulid_equal(&row.sync.offer.session, &record->id) && !row.sync.lost;
-    bool has_all = (ulid_equal(&row.snapshot.session, &record->id) || PLANTED(PLANT_SYNC_OLD_SNAPSHOT)) &&
-                   (row.snapshot.at_rest || has_wal) && !copy_is_damaged(&row) &&
-                   !copy_row_stored(c->state, &v->home, &v->pool.set, &mem).thaw;
+    bool has_all =
+        (ulid_equal(&row.snapshot.session, &record->id) || PLANTED(PLANT_SYNC_OLD_SNAPSHOT)) &&
+        (row.snapshot.at_rest || has_wal) && !copy_is_damaged(&row) &&
+        !copy_row_stored(c->state, &v->home, &v->pool.set, &mem).thaw;
 
     arena_deinit(&mem);
     return has_all;

@@ -142,8 +142,9 @@ static bool validate_sync(const struct service_spec *spec, struct buf *why)
     else if (spec->count > 1 || spec->scale.max > 1 || spec->every_host)
         buf_str(why, "data.sync is for one replica, and it has several");
     else if (spec->copies->together)
-        buf_str(why, "data.sync cannot be combined with data.together: after a failover, the "
-                     "database would be newer than the other volumes. Set `together: false` for it");
+        buf_str(why,
+                "data.sync cannot be combined with data.together: after a failover, the "
+                "database would be newer than the other volumes. Set `together: false` for it");
     else if (spec->copies->manual)
         buf_str(why, "data.sync needs `failover: automatic`, because only a majority of the "
                      "voters can decide to continue without the standby");

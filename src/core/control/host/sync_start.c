@@ -35,7 +35,8 @@ bool sync_start_must_wait(struct context *c, struct turn *t, struct local_instan
             PLANTED(PLANT_SYNC_START_UNDECIDED))
             continue;
         local_instance_set_reason(
-            i, "waits until a majority of the voters has recorded its start on the volume " BYTES_FMT,
+            i,
+            "waits until a majority of the voters has recorded its start on the volume " BYTES_FMT,
             BYTES_ARG(v->name));
         local_instance_publish(c, t, i);
         return true;

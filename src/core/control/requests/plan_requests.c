@@ -331,8 +331,10 @@ static bool outruns_volumes(const struct apply *request, const struct service_sp
 
     if (!has_standby_copies(spec) || !spec->copies->sync)
         return false;
-    for (const struct service_spec *s = request->specs; s < request->specs + request->specs_n; s++) {
-        VOLUME_MOUNTS_FOREACH (m, has_standby_copies(s) && (s == spec || !s->copies->sync) ? s : NULL) {
+    for (const struct service_spec *s = request->specs; s < request->specs + request->specs_n;
+         s++) {
+        VOLUME_MOUNTS_FOREACH (m, has_standby_copies(s) && (s == spec || !s->copies->sync) ? s
+                                                                                           : NULL) {
             if (first.len && !bytes_equal(first, m->volume))
                 return true;
             first = m->volume;
@@ -348,7 +350,9 @@ static struct plan_step plan_service(const struct context *c, const struct apply
     const struct service *s = catalog_find_current(&c->catalog, spec->name);
     struct plan_step step = {.service = spec->stack.service,
                              .action = PLAN_ACTION_CREATE,
-                             .lacks_sync = lacks_sync(spec) && members_feature_level(c->catalog.members) >= FEATURE_RESILIENCE,
+                             .lacks_sync =
+                                 lacks_sync(spec) &&
+                                 members_feature_level(c->catalog.members) >= FEATURE_RESILIENCE,
                              .outruns_volumes = outruns_volumes(request, spec)};
     struct changes *changes = arena_alloc(mem, sizeof(*changes));
 

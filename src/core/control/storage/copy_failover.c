@@ -68,7 +68,8 @@ static void promote_standby(struct volume_ctx *w, const struct volume *first)
         next->healthy_before_n = 0;
         next->moved_back = next->urgent = false;
         next->attempts_left = COPY_HANDOVER_ATTEMPTS;
-        if (has_commits && (!ulid_is_zero(&pool.replaced) || ulid_equal(&v->id, &pool.sync.volume))) {
+        if (has_commits &&
+            (!ulid_is_zero(&pool.replaced) || ulid_equal(&v->id, &pool.sync.volume))) {
             next->loss = no_loss;
             volume_ctx_set_note(w, v, "failed over from " BYTES_FMT " with every commit",
                                 BYTES_ARG(old_home));

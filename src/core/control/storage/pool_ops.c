@@ -78,9 +78,9 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
         e.workspace = bytes_str(arena_printf(&w->draft.mem, "%s.%s.%s", name.s,
                                              pool_task_name(order->task), ulid_text(&task->key).s));
     if (order->task == POOL_TASK_SYNC)
-        e.workspace = bytes_str(arena_printf(&w->draft.mem, "%s.%s.%s", name.s,
-                                             sync_step_name(order->sync.step),
-                                             ulid_text(&task->key).s));
+        e.workspace =
+            bytes_str(arena_printf(&w->draft.mem, "%s.%s.%s", name.s,
+                                   sync_step_name(order->sync.step), ulid_text(&task->key).s));
     if (!order->directories_n)
         pool_ops_list_directories(w, &wrapper.pool);
     if (order->task == POOL_TASK_SNAPSHOT || order->task == POOL_TASK_RECEIVE)

@@ -179,8 +179,8 @@ static void record_no_standby(struct home_ctx *x)
 {
     bool is_protected = sync_record_is_protected(x->record);
 
-    if ((!is_protected && (ulid_equal(&x->record->id, &x->h->id) ||
-                           x->first->pool.fencing == VOLUME_FENCING_OFF)) ||
+    if ((!is_protected &&
+         (ulid_equal(&x->record->id, &x->h->id) || x->first->pool.fencing == VOLUME_FENCING_OFF)) ||
         (x->server && PLANTED(PLANT_SYNC_ALONE_UNDECIDED))) {
         x->report.offer = (struct sync_offer){0};
         x->h->phase = x->server ? SYNC_UNGATING : SYNC_CLEARED;
@@ -229,9 +229,9 @@ static void begin_admission(struct home_ctx *x)
     struct sync_home *h = x->h;
     struct ulid standby = choose_standby(x);
     kith_time delay_us =
-        h->failures ? kith_time_min(SYNC_RETRY << (h->failures < 8 ? h->failures - 1 : 7),
-                                    SYNC_RETRY_MAX)
-                    : 0;
+        h->failures
+            ? kith_time_min(SYNC_RETRY << (h->failures < 8 ? h->failures - 1 : 7), SYNC_RETRY_MAX)
+            : 0;
 
     if (x->databases_n > 1)
         set_error(x, bytes_str("two services with data.sync share a volume"));
@@ -418,7 +418,8 @@ static void reconcile_set(struct home_ctx *x)
 static void find_server(struct home_ctx *x)
 {
     const struct catalog *c = &x->w->context->catalog;
-    const struct service *s = sync_status_find_service(c, x->first, &x->databases_n, &x->w->draft.mem);
+    const struct service *s =
+        sync_status_find_service(c, x->first, &x->databases_n, &x->w->draft.mem);
     const struct volume *v;
     struct local_instance *i;
 
@@ -466,7 +467,8 @@ static bool has_report(const struct sync_report *report)
 /* Returns whether the server may start. */
 static bool reconcile_home(struct volume_ctx *w, const struct volume *first)
 {
-    struct home_ctx x = {.w = w, .h = find_home(w, first), .first = first, .record = &first->pool.sync};
+    struct home_ctx x = {
+        .w = w, .h = find_home(w, first), .first = first, .record = &first->pool.sync};
     struct copy_row row = read_row(&x, &first->home);
 
     if (!ulid_is_zero(&row.sync.offer.standby) || ulid_is_zero(&row.sync.offer.session))

@@ -81,7 +81,8 @@ static void receive_wal(struct volume_ctx *w, const struct volume *first, struct
 }
 
 /* Returns whether the WAL is gone. */
-static bool discard_wal(struct volume_ctx *w, const struct volume *first, const struct ulid *session)
+static bool discard_wal(struct volume_ctx *w, const struct volume *first,
+                        const struct ulid *session)
 {
     struct task *task = pool_ops_sync_task(w, SYNC_STEP_DISCARD, &first->pool.set, session);
 

@@ -204,10 +204,11 @@ static const char *describe_lost_commits(struct volume_ctx *w, const struct volu
     if (loss.until_ms <= loss.from_ms)
         return "any commits since its last copy";
     civil_print(&since, loss.from_ms);
-    const char *text = loss.from_ms ? arena_printf(&w->draft.mem, "the commits of up to %lld s, since %s",
-                                                   (long long)((loss.until_ms - loss.from_ms + 999) / 1000),
-                                                   buf_cstr(&since))
-                                    : "all commits since its last copy";
+    const char *text = loss.from_ms
+                           ? arena_printf(&w->draft.mem, "the commits of up to %lld s, since %s",
+                                          (long long)((loss.until_ms - loss.from_ms + 999) / 1000),
+                                          buf_cstr(&since))
+                           : "all commits since its last copy";
 
     buf_deinit(&since);
     return text;
@@ -260,11 +261,10 @@ static enum result handle_promote(struct volume_ctx *w, struct volume_request *r
     const char *loss = loses_commits ? describe_lost_commits(w, v, &pool.promote) : NULL;
 
     if (loss && !r->change.force)
-        return set_response(r, RESULT_REJECTED,
-                            BYTES_FMT " may lack %s. Wait for " BYTES_FMT
-                                      ", or accept that loss with --force",
-                            BYTES_ARG(host_name(w, &pool.promote)), loss,
-                            BYTES_ARG(host_name(w, &v->home)));
+        return set_response(
+            r, RESULT_REJECTED,
+            BYTES_FMT " may lack %s. Wait for " BYTES_FMT ", or accept that loss with --force",
+            BYTES_ARG(host_name(w, &pool.promote)), loss, BYTES_ARG(host_name(w, &v->home)));
     if (!quorum_has_majority(quorum_of(c)))
         return set_response(r, RESULT_NO_MAJORITY,
                             "a promotion needs a majority of the voters: %.640s" FORCE_RISK,

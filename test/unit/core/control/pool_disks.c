@@ -50,7 +50,7 @@ struct running_task {
     unsigned step;
     uint64_t decision; /* the table of volumes that it was ordered by */
     struct sync_report sync;
-    bool moves;        /* it opens a generation after a planned move */
+    bool moves; /* it opens a generation after a planned move */
 };
 
 struct disk {
@@ -954,8 +954,7 @@ static void answer(struct node *n, struct running_task *task, const char *why)
         world_say(n->world, "pool %s%s%s@%s",
                   order->task == POOL_TASK_SYNC ? sync_step_name(order->sync.step)
                                                 : pool_task_name(order->task),
-                  why ? " failed: " : "",
-                  why ? why : "", n->name);
+                  why ? " failed: " : "", why ? why : "", n->name);
     world_later(n->world, n->index, LATENCY, p);
     buf_deinit(&encoded);
     *task = (struct running_task){0};
@@ -969,7 +968,8 @@ static bool is_running(const struct node *n, const struct running_task *task)
 /* Returns false while the step has to wait. */
 static bool take_sync_step(struct node *n, struct running_task *task)
 {
-    const struct subvolume *copy = find(disk_of(n), &task->order.snapshot.id, /* is_snapshot= */ true);
+    const struct subvolume *copy =
+        find(disk_of(n), &task->order.snapshot.id, /* is_snapshot= */ true);
     const char *why = NULL;
 
     if ((n->world->pools->settings.stalled_steps & 1u << task->order.sync.step) ||

@@ -32,7 +32,7 @@ struct pool_settings { /* a test may change these at any time */
     kith_time max_loss_us;         /* 0: a failover may lose any amount */
     bool allows_two_writers;       /* an operator promotes a copy without a lease */
     bool allows_deletion;          /* an operator removes volumes */
-    unsigned stalled_steps;         /* a bit for each `sync_step` that does not finish */
+    unsigned stalled_steps;        /* a bit for each `sync_step` that does not finish */
     bool idle;                     /* running processes write nothing */
 };
 

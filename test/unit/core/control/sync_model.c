@@ -130,7 +130,8 @@ void sync_model_on_commit(struct node *n, const uint32_t *contents)
         world_say(n->world, "WRONG an acknowledged commit is lost@%s", n->name);
         m->acknowledged = 0;
     }
-    if (pool_disks_settings(n->world)->faults[n->index] || (s->commits_wait && !reaches_receiver(n)))
+    if (pool_disks_settings(n->world)->faults[n->index] ||
+        (s->commits_wait && !reaches_receiver(n)))
         return;
     if (s->commits_wait)
         m->receivers[s->receiver].contents = *contents;
@@ -178,12 +179,13 @@ static bool run_on_server(struct node *n, const struct sync_order *order, struct
     if (order->step == SYNC_STEP_CHECK) {
         s->role = *session;
         s->role_us = now_us;
-        ret->offer = (struct sync_offer){
-            .password = bytes_str("secret"), .volume = pool_disks_volume_at(n, s->contents)};
+        ret->offer = (struct sync_offer){.password = bytes_str("secret"),
+                                         .volume = pool_disks_volume_at(n, s->contents)};
         return true;
     }
     if (order->step == SYNC_STEP_BARRIER)
-        return s->commits_wait = now_us >= s->gate_us + CHECKPOINTS * pool_disks_settings(n->world)->slowdown;
+        return s->commits_wait =
+                   now_us >= s->gate_us + CHECKPOINTS * pool_disks_settings(n->world)->slowdown;
     if (!ulid_equal(&s->sender, session)) {
         *ret_error = "the standby's receiver has not connected";
         return now_us >= s->role_us + GATE_TIMEOUT;

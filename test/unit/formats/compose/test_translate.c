@@ -129,9 +129,10 @@ static void a_command_that_rules_out_sync_is_refused(void **state)
     refuse("services: {a: {image: a, volumes: [/v], command: postgres --wal-level=minimal,\n"
            "               x-kith: {data: {sync: postgres}}}}",
            (struct translate_options){0}, "cannot work with wal_level=minimal");
-    refuse("services: {a: {image: a, volumes: [/v], entrypoint: [sh, -c, 'postgres -c fsync=off'],\n"
-           "               x-kith: {data: {copies: 1, sync: postgres}}}}",
-           (struct translate_options){0}, "cannot work with fsync=off");
+    refuse(
+        "services: {a: {image: a, volumes: [/v], entrypoint: [sh, -c, 'postgres -c fsync=off'],\n"
+        "               x-kith: {data: {copies: 1, sync: postgres}}}}",
+        (struct translate_options){0}, "cannot work with fsync=off");
     plain("services: {a: {image: a, volumes: [/v], command: postgres -c max_wal_senders=0,\n"
           "               x-kith: {data: {sync: postgres}}}}");
 }

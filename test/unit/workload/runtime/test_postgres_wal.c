@@ -128,8 +128,10 @@ static void expect_ordinary(struct fixture *f, const char *volume, size_t from)
     const char *pgdata = path_in(f, volume, "data/18/docker");
 
     wal_writer_run("test \"$(ls -A %s)\" = data && test ! -L %s/pg_wal", volume, pgdata);
-    wal_writer_run("test -d %s/pg_wal/archive_status && ! ls %s/pg_wal | grep -q open", pgdata, pgdata);
-    assert_true(wal_writer_matches(&f->writer, path_in(f, pgdata, "pg_wal"), from, f->writer.stream.len));
+    wal_writer_run("test -d %s/pg_wal/archive_status && ! ls %s/pg_wal | grep -q open", pgdata,
+                   pgdata);
+    assert_true(
+        wal_writer_matches(&f->writer, path_in(f, pgdata, "pg_wal"), from, f->writer.stream.len));
     assert_string_equal(read_text(f, pgdata, "pg_wal/00000002.history"), "history");
     assert_string_equal(read_text(f, pgdata, POSTGRES_AUTO_CONF), USERS_SETTINGS);
     assert_string_equal(read_text(f, pgdata, "pg_hba.conf"), USERS_RULES);
@@ -151,7 +153,8 @@ static void test_the_wal_moves_out_and_back(void **state)
     set_up(&f, 1);
     start_server(&f, /* keeps_wal= */ false);
     assert_true(postgres_wal_is_outside(&f.wal));
-    assert_true(wal_writer_matches(&f.writer, postgres_wal_path(&f.wal), f.redo, f.writer.stream.len));
+    assert_true(
+        wal_writer_matches(&f.writer, postgres_wal_path(&f.wal), f.redo, f.writer.stream.len));
     write_wal(&f, 2 * WRITER_SEGMENT);
     add_all_lines(&f);
     assert_false(postgres_wal_move_back(&f.wal)); /* it is in use */
@@ -182,9 +185,12 @@ static void test_random_histories_leave_ordinary_snapshots(void **state)
             const char *copy = copy_volume(&f, step % 2 ? "--link" : "");
 
             write_wal(&f, rng_below(&f.writer.rng, WRITER_SEGMENT));
-            expect_success(&f, postgres_wal_seal(&f.wal, copy, step % 2 ? POSTGRES_COPY_PLAIN : POSTGRES_COPY_BTRFS));
+            expect_success(&f,
+                           postgres_wal_seal(&f.wal, copy,
+                                             step % 2 ? POSTGRES_COPY_PLAIN : POSTGRES_COPY_BTRFS));
             expect_ordinary(&f, copy, keeps_wal ? 0 : f.redo);
-            wal_writer_run("grep -q kith_session %s/" POSTGRES_AUTO_CONF "; rm -r %s", f.pgdata, copy);
+            wal_writer_run("grep -q kith_session %s/" POSTGRES_AUTO_CONF "; rm -r %s", f.pgdata,
+                           copy);
             stop_server(&f);
             if (rng_below(&f.writer.rng, 2))
                 expect_success(&f, postgres_wal_move_back(&f.wal));
@@ -246,7 +252,8 @@ static void test_a_copy_of_the_files_is_sealed_twice(void **state)
     for (int round = 0; round < 2; round++) {
         expect_success(&f, postgres_wal_update_mirror(&f.wal));
         write_wal(&f, WRITER_SEGMENT);
-        expect_success(&f, postgres_wal_seal(&f.wal, path_in(&f, copy, "data"), POSTGRES_COPY_FILES));
+        expect_success(&f,
+                       postgres_wal_seal(&f.wal, path_in(&f, copy, "data"), POSTGRES_COPY_FILES));
         expect_ordinary(&f, copy, 0);
     }
     tear_down(&f);
@@ -280,7 +287,8 @@ static void test_the_wal_of_a_moved_data_directory_is_kept(void **state)
     stop_server(&f);
     expect_success(&f, postgres_wal_move_back(&f.wal));
     wal_writer_run("mv %s/data/pg_wal.* %s/kept", f.volume, f.top);
-    assert_true(wal_writer_matches(&f.writer, path_in(&f, f.top, "kept"), f.redo, f.writer.stream.len));
+    assert_true(
+        wal_writer_matches(&f.writer, path_in(&f, f.top, "kept"), f.redo, f.writer.stream.len));
     tear_down(&f);
 }
 

@@ -30,7 +30,8 @@ static void set_up(struct fixture *f, uint64_t seed)
     f->wal = arena_printf(&f->mem, "%s/wal", f->top);
     f->received = arena_printf(&f->mem, "%s/received", f->top);
     wal_writer_run("mkdir %s %s", f->wal, f->received);
-    f->merge = (struct wal_merge){open(f->wal, O_RDONLY), open(f->received, O_RDONLY), &f->mem, &f->why};
+    f->merge =
+        (struct wal_merge){open(f->wal, O_RDONLY), open(f->received, O_RDONLY), &f->mem, &f->why};
 }
 
 static void tear_down(struct fixture *f)
@@ -118,7 +119,8 @@ static uint64_t find_damage(const struct buf *stream, size_t length)
         uint8_t page[WAL_PAGE_BYTES] = {0};
 
         if (at < length)
-            memcpy(page, stream->data + at, length - at < sizeof(page) ? length - at : sizeof(page));
+            memcpy(page, stream->data + at,
+                   length - at < sizeof(page) ? length - at : sizeof(page));
         wal_records_add_page(&reader, page);
     }
     return reader.damaged_lsn;

@@ -31,10 +31,14 @@ static void begin_page(struct wal_writer *w, uint32_t remainder)
         uint32_t remainder, padding;
         uint64_t system_id;
         uint32_t segment_bytes, page_bytes;
-    } header = {0xd110,       (uint16_t)((remainder ? 1 : 0) | (is_long ? 2 : 0)),
-                1,            WRITER_START + w->stream.len,
-                remainder,    0,
-                w->system_id, WRITER_SEGMENT,
+    } header = {0xd110,
+                (uint16_t)((remainder ? 1 : 0) | (is_long ? 2 : 0)),
+                1,
+                WRITER_START + w->stream.len,
+                remainder,
+                0,
+                w->system_id,
+                WRITER_SEGMENT,
                 WAL_PAGE_BYTES};
 
     buf_append(&w->stream, &header, is_long ? 40 : 24);
@@ -65,10 +69,11 @@ static void add_record(struct wal_writer *w, uint32_t length, uint8_t manager, u
 void wal_writer_add(struct wal_writer *w, size_t bytes)
 {
     for (size_t until = w->stream.len + bytes; w->stream.len < until;)
-        add_record(w,
-                   HEADER_BYTES + 1 +
-                       (uint32_t)rng_below(&w->rng, rng_below(&w->rng, 8) ? 200 : 3 * WAL_PAGE_BYTES),
-                   /* manager= */ 10, /* info= */ 0);
+        add_record(
+            w,
+            HEADER_BYTES + 1 +
+                (uint32_t)rng_below(&w->rng, rng_below(&w->rng, 8) ? 200 : 3 * WAL_PAGE_BYTES),
+            /* manager= */ 10, /* info= */ 0);
 }
 
 void wal_writer_switch(struct wal_writer *w)
@@ -106,7 +111,8 @@ void wal_writer_save(const struct wal_writer *w, const char *directory, size_t f
     arena_deinit(&mem);
 }
 
-bool wal_writer_matches(const struct wal_writer *w, const char *directory, size_t from, size_t until)
+bool wal_writer_matches(const struct wal_writer *w, const char *directory, size_t from,
+                        size_t until)
 {
     static const uint8_t zeros[WRITER_SEGMENT];
     struct arena mem = {0};
@@ -121,8 +127,8 @@ bool wal_writer_matches(const struct wal_writer *w, const char *directory, size_
                memcmp(found.data + part.len, zeros, WRITER_SEGMENT - part.len) == 0;
         buf_deinit(&found);
     }
-    same = same &&
-           access(wal_writer_path(directory, until - 1 + WRITER_SEGMENT, "", &mem), F_OK) != 0;
+    same =
+        same && access(wal_writer_path(directory, until - 1 + WRITER_SEGMENT, "", &mem), F_OK) != 0;
     arena_deinit(&mem);
     return same;
 }

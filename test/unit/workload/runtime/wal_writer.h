@@ -24,8 +24,10 @@ void wal_writer_switch(struct wal_writer *w);
 void wal_writer_save(const struct wal_writer *w, const char *directory, size_t from, size_t until,
                      const char *suffix);
 /* Whether the directory has exactly these bytes of the stream, from the start of their first segment. */
-bool wal_writer_matches(const struct wal_writer *w, const char *directory, size_t from, size_t until);
-const char *wal_writer_path(const char *directory, size_t at, const char *suffix, struct arena *mem);
+bool wal_writer_matches(const struct wal_writer *w, const char *directory, size_t from,
+                        size_t until);
+const char *wal_writer_path(const char *directory, size_t at, const char *suffix,
+                            struct arena *mem);
 
 const char *wal_writer_make_directory(struct arena *mem);
 /* Runs a shell command, which has to succeed. */

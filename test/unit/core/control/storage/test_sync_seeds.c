@@ -411,7 +411,8 @@ static void wait_randomly(struct run *r)
         return;
     }
     for (unsigned steps = draw(r, 12); steps > 0; steps--) {
-        for (uint64_t before = count_progress(w); count_progress(w) == before && w->now_us < until_us;)
+        for (uint64_t before = count_progress(w);
+             count_progress(w) == before && w->now_us < until_us;)
             world_step(w);
     }
     world_pass(w, draw(r, draw(r, 2) ? 8 : 400) * KITH_MS);
