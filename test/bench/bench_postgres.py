@@ -35,7 +35,7 @@ FILL_TABLE = "INSERT INTO ballast SELECT repeat('x', 1000) FROM generate_series(
 
 
 def run_pgbench(shop: Shop, server: Server, side: str, *words: str) -> str:
-    return shop.hosts.run("env", f"PGPASSWORD={PASSWORD}", PGBENCH, "-h", server.address, "-p", str(PORTS[side]), "-U", "postgres", *words)
+    return shop.hosts.run("env", f"PGPASSWORD={PASSWORD}", "PGUSER=postgres", PGBENCH, "-h", server.address, "-p", str(PORTS[side]), *words)
 
 
 def deploy_peers(shop: Shop, home: Server, standby: Server) -> None:

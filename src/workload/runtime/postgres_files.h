@@ -1,8 +1,8 @@
 #ifndef KITH_RUNTIME_POSTGRES_FILES_H
 #define KITH_RUNTIME_POSTGRES_FILES_H
 /*
- * Reads the names and headers of PostgreSQL's WAL segments, and its control file. The formats are those of
- * xlog_internal.h and pg_control.h, whose parts that are used here are the same from version 11 to 18.
+ * Reads the names and headers of PostgreSQL's WAL segments, and its control file. The formats are XLogPageHeaderData
+ * and ControlFileData, whose parts that are used here are the same from version 11 to 18.
  *
  * A container controls these files. So all functions take descriptors of directories, and follow no link.
  */

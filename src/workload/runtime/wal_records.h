@@ -2,7 +2,7 @@
 #define KITH_RUNTIME_WAL_RECORDS_H
 /*
  * Finds damage in a stream of PostgreSQL's WAL pages that ends in zeros, as a file of pg_receivewal does. It follows
- * xlogrecord.h, and checks only lengths and checksums.
+ * XLogRecord, and checks only lengths and checksums.
  *
  * The stream may end within a record. So an invalid record counts as damage only if its last byte, or one after it, is
  * not zero. A stream that has lost its end cannot be told from a shorter one.

@@ -36,7 +36,7 @@
 #define SMALL_FILE_MAX  ((size_t)64 << 10)
 #define SENDER_TITLE    "walsender " POSTGRES_ROLE " "
 
-/* The lines of postmaster.pid, as in pidfile.h. */
+/* The lines of postmaster.pid, which PostgreSQL calls LOCK_FILE_LINE_*. */
 enum { LINE_PID, LINE_PORT = 3, LINE_SOCKET, LINE_ADDRESS, LINE_STATUS = 7, PID_FILE_LINES };
 
 struct server {

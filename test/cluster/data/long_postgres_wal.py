@@ -45,7 +45,7 @@ def expect_recovery(pgdata):
 
 @contextlib.contextmanager
 def checkpointing_load(server, client):
-    pgbench = ["env", f"PGPASSWORD={PASSWORD}", f"{PROGRAMS}/pgbench", "-h", server.address, "-U", "postgres"]
+    pgbench = ["env", f"PGPASSWORD={PASSWORD}", "PGUSER=postgres", f"{PROGRAMS}/pgbench", "-h", server.address]
     sh(*pgbench, "-qi")
     client.administer("CREATE EXTENSION IF NOT EXISTS amcheck", "CHECKPOINT")
     stopped = threading.Event()
@@ -103,7 +103,8 @@ def deploy_in_background(shop, data):
 
 def power_is_lost_while_the_wal_moves(shop):
     """In both directions, at a random moment after the server has stopped. Without copies, only this host has the commits."""
-    rng, with_key, without_key = random.Random(int(os.environ.get("KITH_SEED", "1"))), {"sync": "postgres", "snapshots": 1}, {"snapshots": 1}
+    rng = random.Random(int(os.environ.get("KITH_SEED", "1")))
+    with_key, without_key = {"sync": "postgres", "snapshots": 1}, {"snapshots": 1}
     shop.deploy(with_key)
     home = shop.named(shop.volume()["host"])
     other = next(server for server in shop.servers if server is not home)

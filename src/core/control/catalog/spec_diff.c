@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/graceful_stop.h"
 #include "core/control/catalog/versions.h"
+#include "core/control/catalog/volumes.h"
 
 /* Whether they agree in every field that declares change = "restart". */
 static bool restart_fields_equal(const struct wire_struct *type, const void *a, const void *b)
@@ -30,6 +31,7 @@ bool spec_same_process(const struct service_spec *a, const struct service_spec *
     /* The bus key is derived from the name. */
     return restart_fields_equal(&service_spec_struct, &one, &other) &&
            (!a->bus.enabled || bytes_equal(a->name, b->name)) &&
+           spec_syncs_postgres(a) == spec_syncs_postgres(b) &&
            (a->partition == PARTITION_QUORUM) == (b->partition == PARTITION_QUORUM);
 }
 

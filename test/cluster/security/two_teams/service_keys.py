@@ -55,8 +55,9 @@ for target in ("@B_DIR@", "sftp://127.0.0.1:@ROOT_PORT@/b"):
 for key in ("password", "credentials"):
     refused("backup_spec: " + key, "run on", "plain", data="state",
             backup={"to": "sftp://127.0.0.1:@ROOT_PORT@/b", "password": "a-password", key: "b-password"})
-refused("service_spec: copies; copies_spec: count every_ms max_loss_ms manual snapshots lease_ms failover_wait_ms together sync", HOST, "cold",
-        data={"copies": 1, "lease": "8s", "failover_wait": "20s", "together": True}, mounts=[{"volume": "a-copied", "at": "/x"}])
+refused("service_spec: copies; copies_spec: count every_ms max_loss_ms manual snapshots lease_ms failover_wait_ms together sync",
+        HOST, "cold", data={"copies": 1, "lease": "8s", "failover_wait": "20s", "together": True},
+        mounts=[{"volume": "a-copied", "at": "/x"}])
 refused("service_spec: container; container_spec: image", HOST, "cold", run={"image": "oci:@LAYOUT@:probe"})
 refused("container_spec: volumes; volume_spec: host at", HOST, "cold", volumes=[{"host": "@ROOT_DIR@", "at": "/x"}])
 refused("container_spec: mounts; mount_spec: kind host", HOST, "cold", mounts=[{"host": "@B_DIR@", "at": "/x"}])

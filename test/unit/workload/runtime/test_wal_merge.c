@@ -126,7 +126,7 @@ static uint64_t find_damage(const struct buf *stream, size_t length)
     return reader.damaged_lsn;
 }
 
-static void test_a_cut_is_no_damage_and_a_changed_byte_is(void **state)
+static void test_truncation_is_no_damage_and_a_changed_byte_is(void **state)
 {
     (void)state;
     struct wal_writer w = {0};
@@ -161,7 +161,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_longer_of_snapshot_and_receiver_wins),
         cmocka_unit_test(test_incomplete_wal_is_refused),
-        cmocka_unit_test(test_a_cut_is_no_damage_and_a_changed_byte_is),
+        cmocka_unit_test(test_truncation_is_no_damage_and_a_changed_byte_is),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,7 +13,10 @@ static void runner_settings_cause_a_restart(void **state)
     struct bytes hook = bytes_str("/bin/drain");
     const struct service_spec before = {.before_stop = {&hook, 1, 1000}};
     struct service_spec numa = before, grace = before, signal = before, timeout = before;
+    struct service_spec copied = before, synchronous = before;
 
+    copied.copies = &(struct copies_spec){.count = 1};
+    synchronous.copies = &(struct copies_spec){.count = 1, .sync = SYNC_ENGINE_POSTGRES};
     numa.limits.numa_nodes = 1;
     grace.stop.grace_ms = 60000;
     signal.stop.signal = 2;
@@ -22,6 +25,9 @@ static void runner_settings_cause_a_restart(void **state)
     assert_false(spec_same_process(&before, &grace));
     assert_false(spec_same_process(&before, &signal));
     assert_false(spec_same_process(&before, &timeout));
+    assert_false(spec_same_process(&before, &synchronous));
+    assert_false(spec_same_process(&synchronous, &copied));
+    assert_true(spec_same_process(&before, &copied));
 }
 
 static void daemon_enforced_settings_cause_no_restart(void **state)
