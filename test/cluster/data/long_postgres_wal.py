@@ -161,7 +161,7 @@ def the_key_is_refused_beside_an_older_host(shop):
     started = client.execute("SELECT pg_postmaster_start_time()")
     with released_daemon(shop, older):
         shop.hosts.await_voters()
-        expect_in("the refusal", older.name, shop.refusal("deploy", "-f", shop.write_project()))
+        expect_in("the refusal", "upgrade them first", shop.refusal("deploy", "-f", shop.write_project()))
     expect("the start of the server", client.execute("SELECT pg_postmaster_start_time()"), started)
     shop.settle(client)
 
