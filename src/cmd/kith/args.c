@@ -241,6 +241,8 @@ const struct flag args_flags[FLAG_COUNT] = {
                        "run the release on an isolated clone of the data, and deploy nothing"},
     [FLAG_SKIP_REHEARSAL] = {"skip-rehearsal", 0, FLAG_SWITCH, NULL,
                              "deploy without the rehearsal that the stack requires"},
+    [FLAG_UPGRADE_DATA] = {"upgrade-data", 0, FLAG_LIST, "SERVICE",
+                           "dump and load its PostgreSQL for a new major version; may be repeated"},
     [FLAG_KEEP] = {"keep", 0, FLAG_LIST, "SERVICE", "leave this service as it is; may be repeated"},
     [FLAG_DOWNGRADE] = {"downgrade", 0, FLAG_SWITCH, NULL,
                         "also take a database back to its earlier image"},

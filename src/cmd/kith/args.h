@@ -153,6 +153,7 @@ enum flag_id {
     FLAG_RESTART,
     FLAG_DOWNLOAD,
     FLAG_SKIP_REHEARSAL,
+    FLAG_UPGRADE_DATA,
     FLAG_DEPLOY_ONLY, /* only `kith deploy` accepts the flags below */
     FLAG_ADOPT = FLAG_DEPLOY_ONLY,
     FLAG_REMOVE_ORPHANS,

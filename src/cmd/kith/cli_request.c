@@ -3,6 +3,7 @@
 #include "client/connection/operator_dir.h"
 #include "client/connection/suggest.h"
 #include "cmd/kith/short_names.h"
+#include "core/wire/text.h"
 #include "formats/spec/units.h"
 
 #include <limits.h>
@@ -121,6 +122,22 @@ struct connection *cli_use_own_daemon(struct kith *k)
     if (!k->args.text[FLAG_ADDR] && (size_t)len < sizeof(path) && access(path, F_OK) == 0)
         k->conn.options.address = k->args.text[FLAG_ADDR] = path;
     return &k->conn;
+}
+
+int cli_parse_upgrades(struct kith *k, struct apply *request)
+{
+    uint32_t count = k->args.list_n[FLAG_UPGRADE_DATA];
+    struct bytes *names = arena_array(&k->mem, count, sizeof(*names));
+
+    if (count > APPLY_UPGRADE_DATA_MAX_ITEMS)
+        return kith_usage(k, "--upgrade-data: at most %u services",
+                          (unsigned)APPLY_UPGRADE_DATA_MAX_ITEMS);
+    for (uint32_t i = 0; i < count; i++)
+        names[i] = wire_text_sanitize(&k->mem, bytes_str(k->args.list[FLAG_UPGRADE_DATA][i]),
+                                      APPLY_UPGRADE_DATA_MAX);
+    request->upgrade_data = names;
+    request->upgrade_data_n = count;
+    return KITH_DONE;
 }
 
 int cli_parse_ack(const struct kith *k, struct ack *ret)

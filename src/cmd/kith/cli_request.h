@@ -23,6 +23,8 @@ void cli_suggest_names(struct kith *k);
 
 /* Parses --ack and --wait converged. Returns an exit status. */
 int cli_parse_ack(const struct kith *k, struct ack *ret);
+/* Parses --upgrade-data. Returns an exit status. */
+int cli_parse_upgrades(struct kith *k, struct apply *request);
 
 /* Reports a usage error if `--wait converged` was given. For commands that cannot wait until all hosts have their
  * change. */

@@ -60,7 +60,8 @@ static const struct verb verbs[] = {
     {"diff", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX, F(PULL), "show what `kith apply` would change",
      "Removed lines start with -, and added lines with +. It changes nothing.\n",
      "kith diff shop.yaml", kith_diff},
-    {"apply", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX, F(PULL) | F(WAIT) | F(ACK) | CONDITION_FLAGS,
+    {"apply", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX,
+     F(PULL) | F(WAIT) | F(ACK) | F(UPGRADE_DATA) | CONDITION_FLAGS,
      "create or update services from service files",
      "Either all services are applied, or none. A directory stands for its *.yaml and *.yml files, in\n"
      "order of name. The change is on the responding host's disk when the command returns; --ack waits for\n"

@@ -154,7 +154,7 @@ static const struct verb verbs[] = {
     {"deploy", "[SERVICE...]", 0, CHANGE_NAMES_MAX,
      COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(DEPLOY_ONLY) | F(ENV) | F(BY) |
          F(SIZE) | F(PULL) | F(BUILDER) | F(DETACH) | F(FORCE) | F(RESTORE) | F(EMPTY) | F(ACK) |
-         F(WAIT) | F(SKIP_REHEARSAL),
+         F(WAIT) | F(SKIP_REHEARSAL) | F(UPGRADE_DATA),
      "deploy a Compose project as a stack",
      "Prints the plan, applies all of it or nothing, and waits until every service is healthy. If one\n"
      "fails, it prints the reason and the last log lines, and exits with 1. The default of --timeout is\n"

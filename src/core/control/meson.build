@@ -92,6 +92,7 @@ kith_control_sources = files(
     'catalog/tags.c',
     'catalog/telemetry_rows.c',
     'services/spec_vars.c',
+    'catalog/data_upgrade.c',
     'catalog/versions.c',
     'catalog/volumes.c',
     'catalog/volume_sizes.c',

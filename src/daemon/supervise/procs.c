@@ -303,6 +303,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->lease_us = e->lease_us;
     ret->lease_freezes = e->lease_freezes;
     ret->postgres = e->postgres;
+    ret->upgrade = e->upgrade;
     ret->oom_score = e->oom_score;
     ret->lease_grace_ms = e->lease_grace_ms;
     ret->open_files = p->open_files;

@@ -32,6 +32,7 @@
 #define RSYNC_VANISHED 24
 /* exit status of `kith-run probe` if the host is at fault (CHILD_HOST_ERROR) */
 #define PROBE_HOST_FAULT  2
+#define PROBE_REFUSED     3
 #define SHELL_PROGRAM_MAX (64u << 20)
 
 enum state {
@@ -72,6 +73,7 @@ struct move {
     struct lineage_found found;    /* describes any data that was already at the destination */
     bool retryable;                /* the stream's failure was transient */
     bool host_fault;               /* the failure is this host's fault */
+    bool is_refused;               /* as in event_data_moved */
     uint64_t bytes;
     kith_time progress_us; /* when a stream last closed with data received, or the move started */
     kith_time next_tick_us, backoff_us;
@@ -166,6 +168,7 @@ static void finish_move(struct move *m, const char *why)
                                  .why = bytes_str(why),
                                  .retained_lineage = m->found.retained,
                                  .host_fault = m->host_fault,
+                                 .is_refused = m->is_refused,
                                  .result = buf_bytes(&m->result)};
 
     if (m->effect.pass != DATA_PASS_GIVE_UP && m->effect.number != 0)
@@ -633,6 +636,7 @@ static void on_probed(void *arg, int status, const char *why)
     struct move *m = arg;
 
     m->host_fault = status == PROBE_HOST_FAULT;
+    m->is_refused = status == PROBE_REFUSED;
     if (status == 0 && m->effect.pass == DATA_PASS_INSPECT)
         (void)file_read(&m->result, arena_printf(&m->mem, "/proc/self/fd/%d", m->probe_fd),
                         FRAME_MAX_BYTES);

@@ -13,6 +13,7 @@
 #include "workload/runner/isolation.h"
 #include "workload/runner/mounts.h"
 #include "workload/runner/network.h"
+#include "workload/runner/postgres_upgrade.h"
 #include "workload/runner/secrets.h"
 #include "workload/runner/tool.h"
 #include "workload/runtime/confine.h"
@@ -228,8 +229,18 @@ static int find_user(const struct start *s, const char *root, struct container_u
 static int prepare_postgres(const struct start *s, struct container_plan *plan)
 {
     struct buf why = {0};
-    int rc =
-        postgres_start_prepare(&s->run->postgres, plan, s->run->secrets, s->data, s->mem, &why);
+    struct postgres_upgrade upgrade = {.container = {s->intent, s->run->secrets, plan->image},
+                                       .image = &s->run->image,
+                                       .plan = plan,
+                                       .fetch = &s->fetch,
+                                       .data = s->data,
+                                       .bundle = s->run->dir,
+                                       .mem = s->mem,
+                                       .why = &why};
+    int rc = postgres_upgrade_prepare(&upgrade);
+    if (rc == 0)
+        rc =
+            postgres_start_prepare(&s->run->postgres, plan, s->run->secrets, s->data, s->mem, &why);
     if (rc != 0)
         snprintf(s->why, s->why_size, "%s", buf_cstr(&why));
     buf_deinit(&why);

@@ -1,5 +1,12 @@
 # Layer 8: kith-run. It is linked statically, so none of these may need a shared library.
 kith_runner_deps = [kith_runtime_dep]
+postgres_upgrade_script = custom_target(
+    'postgres-upgrade',
+    input: 'postgres_upgrade.sh',
+    output: 'postgres_upgrade_script.c',
+    command: [find_program('/usr/bin/python3'), files('../../../scripts/embed.py'), 'postgres_upgrade_script', '@INPUT@'],
+    capture: true,
+)
 kith_runner = static_library(
     'kith_runner',
     files(
@@ -31,7 +38,10 @@ kith_runner = static_library(
         'once.c',
         'oom_cause.c',
         'output.c',
+        'postgres_data.c',
         'postgres_start.c',
+        'postgres_switch.c',
+        'postgres_upgrade.c',
         'probe.c',
         'reload.c',
         'rsh.c',
@@ -43,6 +53,7 @@ kith_runner = static_library(
         'volume.c',
         'volume_sync.c',
     ),
+    postgres_upgrade_script,
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,

@@ -1,5 +1,6 @@
 #include "workload/runner/once.h"
 
+#include "lib/os/spawn.h"
 #include "workload/runner/container.h"
 #include "workload/runner/probe.h"
 #include "workload/runtime/confine.h"
@@ -7,14 +8,18 @@
 #include "workload/runtime/rundir.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/random.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#define LOCK_FD (PROGRAM_FD + 1)
 
 struct once {
     struct run_intent intent;
@@ -88,6 +93,7 @@ int once_run(const char *data)
     int64_t status = ONCE_FAILED;
     pid_t pid = 0;
 
+    (void)fcntl(LOCK_FD, F_SETFD, FD_CLOEXEC);
     o.signals = open_signals();
     if (probe_read_intent(&o.intent, &o.mem))
         dir = arena_printf(&o.mem, "%s/%s", parent, ulid_text(&o.intent.instance).s);
@@ -108,4 +114,36 @@ int once_run(const char *data)
         rundir_remove(dir);
     arena_deinit(&o.mem);
     return (int)(status < 0 ? 128 - status : status);
+}
+
+pid_t once_spawn(const char *data, struct run_intent *intent, const int streams[3], int lock)
+{
+    struct wire_error err;
+    struct buf encoded = {0};
+    pid_t pid = 0;
+
+    errno = E2BIG;
+    if (getrandom(&intent->instance, sizeof intent->instance, 0) < 0 ||
+        wire_check(&run_intent_struct, intent, &err) != 0)
+        return 0;
+    run_intent_encode(&encoded, intent);
+    int fd = spawn_create_memfd(buf_bytes(&encoded));
+
+    buf_deinit(&encoded);
+    if (fd < 0)
+        return 0;
+    struct arena mem = {0};
+    int error = spawn_start(
+        &pid,
+        &(struct spawn_plan){
+            .argv = (const char *[]){fetch_sibling_path(&mem, "kith-run"), "once", data, NULL},
+            .fds = {streams[0], streams[1], streams[2], [PROGRAM_FD] = fd, [LOCK_FD] = lock},
+            .fds_n = LOCK_FD + 1,
+            .close_others = true,
+            .death_signal = SIGTERM});
+
+    close(fd);
+    arena_deinit(&mem);
+    errno = error;
+    return error ? 0 : pid;
 }

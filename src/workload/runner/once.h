@@ -7,10 +7,17 @@
  * PROGRAM_FD has a run_intent with a unique `instance`, and with `login` if the image needs one. The image belongs to
  * a user, so the caller must grant it nothing that the service lacks, such as the host's network.
  */
+#include "core/wire/gen/run.h"
+
+#include <sys/types.h>
 
 #define ONCE_FAILED 125 /* the container has not started; standard error has the reason */
 
 /* Returns the program's exit status, 128 plus the number of a fatal signal, or ONCE_FAILED. */
 int once_run(const char *data);
+
+/* For kith-run: starts `kith-run once` with these standard streams, and sets intent->instance. The child keeps the
+ * descriptor `lock` open until its container is gone. Returns its pid, or 0 with errno. */
+pid_t once_spawn(const char *data, struct run_intent *intent, const int streams[3], int lock);
 
 #endif

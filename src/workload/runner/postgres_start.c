@@ -1,16 +1,22 @@
 #include "workload/runner/postgres_start.h"
 
+#include "lib/base/postgres_names.h"
 #include "lib/base/volume_names.h"
 #include "workload/runner/child.h"
+#include "workload/runtime/beneath.h"
 #include "workload/runtime/postgres_locate.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/storage_layout.h"
 
+#include <fcntl.h>
+#include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* The official image passes it to `initdb --waldir`, which creates the link. */
 #define INITDB_VARIABLE "POSTGRES_INITDB_WALDIR"
+#define OLDEST_MAJOR    "13" /* the first with wal_keep_size */
 
 /* Returns the target of the volume's link into the pool, or NULL. */
 static const char *find_in_pool(const char *data, const struct mount_spec *m, struct arena *mem)
@@ -37,6 +43,24 @@ static void move_back(const char *data, const char *volume, struct arena *mem)
         (void)postgres_wal_move_back(&wal);
     postgres_wal_close(&wal);
     buf_deinit(&why);
+}
+
+bool postgres_start_move_back(const struct container_spec *spec, const char *data,
+                              struct arena *mem, struct buf *why)
+{
+    bool ok = true;
+
+    for (uint32_t i = 0; i < spec->mounts_n; i++) {
+        const char *target = find_in_pool(data, &spec->mounts[i], mem);
+        struct postgres_wal wal = {.data = data, .mem = mem, .why = why};
+
+        if (!target)
+            continue;
+        ok &= postgres_wal_open(&wal, make_pool_path(data, target, mem)) &&
+              postgres_wal_move_back(&wal);
+        postgres_wal_close(&wal);
+    }
+    return ok;
 }
 
 static void extend_plan(struct container_plan *plan, const char *wal, bool sets_variable,
@@ -70,6 +94,70 @@ static bool check_location(const struct postgres_location *found, struct buf *wh
         buf_printf(why, "data.sync: PGDATA is " BYTES_FMT ", which is not in a named volume",
                    BYTES_ARG(found->path));
     return !why->len;
+}
+
+/* The highest layer with that name decides, since overlayfs marks a deleted file by a device. */
+static bool has_file(const struct image *image, const char *directory, const char *name,
+                     struct arena *mem)
+{
+    for (uint32_t i = image->layers_n ? image->layers_n : 1; i-- > 0;) {
+        const char *layer = image->layers_n
+                                ? arena_printf(mem, "%s/" IMAGES_LINKS "/%" PRIu32, image->dir, i)
+                                : arena_printf(mem, "%s/root", image->dir);
+        int dir = beneath_open_in(layer, directory, O_PATH | O_DIRECTORY, BENEATH_IN_ROOT);
+        struct stat st;
+        bool found = dir >= 0 && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
+
+        if (dir >= 0)
+            close(dir);
+        if (found)
+            return !S_ISCHR(st.st_mode);
+    }
+    return false;
+}
+
+static bool has_program(const struct postgres_container *c, const struct image *image,
+                        const char *name, struct arena *mem)
+{
+    struct bytes variable = postgres_find_variable(c, "PATH", mem);
+    char *path =
+        arena_str(mem, variable.len ? variable : bytes_str("/usr/local/bin:/usr/bin:/bin"));
+
+    for (const char *directory; (directory = strsep(&path, ":"));) {
+        if (has_file(image, directory, name, mem))
+            return true;
+    }
+    return false;
+}
+
+bool postgres_start_check(const struct postgres_container *c, const struct image *image,
+                          struct arena *mem, struct buf *why)
+{
+    static const char *const programs[] = {"psql", "pg_receivewal"};
+
+    if (!c->intent->postgres.enabled)
+        return true;
+    struct postgres_location found = postgres_locate(c, mem);
+    const char *major = arena_str(mem, postgres_find_variable(c, POSTGRES_MAJOR_VARIABLE, mem));
+
+    if (!check_location(&found, why))
+        return false;
+    if (*major && strverscmp(major, OLDEST_MAJOR) < 0) {
+        buf_printf(why,
+                   "data.sync needs PostgreSQL " OLDEST_MAJOR
+                   " or later, and the image has version %s",
+                   major);
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(programs) / sizeof(*programs); i++) {
+        if (!has_program(c, image, programs[i], mem)) {
+            buf_printf(why,
+                       "data.sync needs PostgreSQL's program %s, which is not in the image's PATH",
+                       programs[i]);
+            return false;
+        }
+    }
+    return true;
 }
 
 static int move_out(struct postgres_run *p, struct container_plan *plan,
@@ -109,17 +197,12 @@ int postgres_start_prepare(struct postgres_run *p, struct container_plan *plan,
                            const struct run_secrets *secrets, const char *data, struct arena *mem,
                            struct buf *why)
 {
-    const struct container_spec *spec = &plan->intent->container;
-
     p->wal = (struct postgres_wal){.data = data, .mem = mem, .why = why};
     if (plan->intent->postgres.enabled)
         return move_out(p, plan, &(struct postgres_container){plan->intent, secrets, plan->image});
-    for (uint32_t i = 0; i < spec->mounts_n; i++) {
-        const char *target = find_in_pool(data, &spec->mounts[i], mem);
-
-        if (target)
-            move_back(data, make_pool_path(data, target, mem), mem);
-    }
+    (void)postgres_start_move_back(&plan->intent->container, data, mem,
+                                   why); /* as in move_back() */
+    buf_reset(why);
     return 0;
 }
 

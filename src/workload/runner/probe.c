@@ -6,6 +6,7 @@
 #include "workload/runner/devices.h"
 #include "workload/runner/fetch.h"
 #include "workload/runner/network.h"
+#include "workload/runner/postgres_upgrade.h"
 #include "workload/runtime/host_paths.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/program_fd.h"
@@ -16,6 +17,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+enum { PROBE_REFUSED = CHILD_HOST_ERROR + 1 };
 
 struct probe_run {
     const char *data;
@@ -42,12 +45,11 @@ static bool is_program(struct probe_run *p, const char *name)
     return false;
 }
 
-static int fetch_reference(struct probe_run *p, struct bytes reference)
+static int fetch_reference(struct probe_run *p, struct bytes reference, struct image *ret)
 {
-    struct image image;
     p->fetch.reference = reference;
     p->fetch.login = p->intent.login;
-    return fetch_image(&image, &p->fetch, &p->mem, p->why, sizeof p->why);
+    return fetch_image(ret, &p->fetch, &p->mem, p->why, sizeof p->why);
 }
 
 static int require_path(struct probe_run *p, struct bytes path)
@@ -64,6 +66,28 @@ static int require_host_data(struct probe_run *p)
         snprintf(p->why, sizeof p->why, "the host path %s", buf_cstr(&cause));
     buf_deinit(&cause);
     return ok ? 0 : CHILD_HOST_ERROR;
+}
+
+static int probe_image(struct probe_run *p)
+{
+    struct image image;
+    struct buf why = {0};
+    struct run_secrets sealed = {.secrets = p->intent.sealed, .secrets_n = p->intent.sealed_n};
+    int rc = fetch_reference(p, image_reference_of(&p->intent.container, &p->mem), &image);
+    if (rc != 0)
+        return rc;
+    const char *slot = procenv_data_dir(&p->mem, p->data, p->intent.service, p->intent.slot);
+    p->intent.data_dir = bytes_str(slot != NULL ? slot : "");
+    rc = postgres_upgrade_check(
+        &(struct postgres_upgrade){.container = {&p->intent, &sealed, &image.config},
+                                   .image = &image,
+                                   .fetch = &p->fetch,
+                                   .data = p->data,
+                                   .mem = &p->mem,
+                                   .why = &why});
+    snprintf(p->why, sizeof p->why, "%s", buf_cstr(&why));
+    buf_deinit(&why);
+    return rc == CHILD_INVALID ? PROBE_REFUSED : rc;
 }
 
 static int probe_container(struct probe_run *p)
@@ -85,12 +109,13 @@ static int probe_container(struct probe_run *p)
         rc = devices_find(spec, &plan.devices, &plan.devices_n, &p->mem, p->why, sizeof p->why);
     if (rc == 0)
         rc = cdi_apply(spec, &plan, &who, &p->mem, p->why, sizeof p->why);
-    return rc != 0 ? rc : fetch_reference(p, image_reference_of(spec, &p->mem));
+    return rc != 0 ? rc : probe_image(p);
 }
 
 static int probe_program(struct probe_run *p)
 {
     struct child_user who;
+    struct image image;
     const char *program = p->intent.argv_n > 0 ? arena_str(&p->mem, p->intent.argv[0]) : "";
     struct bytes artifact = procenv_artifact_ref(&p->mem, &p->intent.artifact);
     if (child_find_intent_user(&p->intent, &who, p->why, sizeof p->why) != 0)
@@ -99,7 +124,7 @@ static int probe_program(struct probe_run *p)
     if (program[0] == '/' && strstr(program, "${") == NULL && !is_program(p, program))
         return report_missing(p, program);
     fetch_confine(&p->intent);
-    return artifact.len > 0 ? fetch_reference(p, artifact) : 0;
+    return artifact.len > 0 ? fetch_reference(p, artifact, &image) : 0;
 }
 
 /* Tests socket marking on an empty cgroup. */

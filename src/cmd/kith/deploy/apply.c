@@ -135,6 +135,10 @@ static int apply_file(struct kith *k, const struct service_file *file, kith_time
     k->conn.positions = positions;
     k->conn.positions_n = file->count;
     if (status == KITH_DONE)
+        status = cli_parse_upgrades(k, &request);
+    if (status == KITH_DONE && request.upgrade_data_n && batch_has_conditions(k))
+        status = kith_usage(k, "--upgrade-data cannot be combined with conditions");
+    if (status == KITH_DONE)
         status = check_functions(k, file);
     if (status == KITH_DONE)
         status = upload_finish(&k->uploads, &k->conn);

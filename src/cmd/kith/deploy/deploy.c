@@ -433,6 +433,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
     int status = cli_parse_ack(k, &request.ack);
 
     if (status == KITH_DONE)
+        status = cli_parse_upgrades(k, &request);
+    if (status == KITH_DONE)
         status = deploy_images_push(&k->conn, &d->images);
     if (d->archive)
         build_sandbox_release_builder(&d->archive->sandbox);

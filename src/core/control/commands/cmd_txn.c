@@ -112,7 +112,8 @@ void cmd_txn_put_spec(struct cmd_txn *cmd, const struct ulid *id, const struct u
     struct spec_row row = {.spec = *spec,
                            .command = cmd->id,
                            .snapshot = cmd->snapshot,
-                           .awaited_release = cmd->awaited_release};
+                           .awaited_release = cmd->awaited_release,
+                           .upgrade = cmd->upgrade};
     struct buf key = {0}, value = {0};
 
     buf_append(&key, id->b, sizeof(id->b));

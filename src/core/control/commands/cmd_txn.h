@@ -33,7 +33,8 @@ struct cmd_txn {
     struct ulid id, trace;
     /* The volume snapshot that `kith rollback --with-data` restores. Stored with the new version. */
     struct ulid snapshot;
-    uint64_t awaited_release; /* Stored with new versions, as in spec_row. */
+    uint64_t awaited_release;  /* Stored with new versions, as in spec_row. */
+    enum data_upgrade upgrade; /* Likewise. */
     enum command_kind kind;
     struct ack ack;
     struct command_meta meta;

@@ -1,5 +1,6 @@
 #include "core/control/commands/command.h"
 
+#include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_data.h"
 #include "core/control/catalog/transition.h"
@@ -51,8 +52,8 @@ static void apply_to_existing(struct cmd_txn *cmd, const struct service *s,
     uint32_t count = count_to_apply(s, spec);
     bool same_count =
         s->has_count && s->count.count == count && s->count.every_host == spec->every_host;
-    bool same_spec =
-        current && ulid_is_zero(&cmd->snapshot) && new_version_specs_equal(current, spec);
+    bool same_spec = current && ulid_is_zero(&cmd->snapshot) && !cmd->upgrade &&
+                     new_version_specs_equal(current, spec);
     struct ulid id = s->id, applied = service_applied_version(s);
     struct service_row row = s->row;
 
@@ -81,6 +82,42 @@ static void apply_with_data(struct cmd_txn *cmd, const struct service *s,
         "it has replaced data: use `kith release rollback --with-data` again";
 }
 
+static bool names_service(struct bytes name, const struct service_spec *spec)
+{
+    return bytes_equal(name, spec->name) || (name.len && bytes_equal(name, spec->stack.service));
+}
+
+static enum data_upgrade choose_upgrade(const struct cmd_txn *cmd, const struct apply *request,
+                                        const struct service *s, const struct service_spec *spec)
+{
+    for (uint32_t k = 0; s && k < request->upgrade_data_n; k++) {
+        if (names_service(request->upgrade_data[k], spec) &&
+            data_upgrade_is_possible(cmd->turn->state, s, spec))
+            return DATA_UPGRADE_CONVERT;
+    }
+    return DATA_UPGRADE_NONE;
+}
+
+/* Returns false, with the reason in cmd->text, if `upgrade_data` names a service that the request lacks. */
+static bool check_upgrades(struct cmd_txn *cmd, const struct apply *request)
+{
+    for (uint32_t k = 0; k < request->upgrade_data_n; k++) {
+        struct bytes name = request->upgrade_data[k];
+        bool is_known = false;
+
+        for (uint32_t j = 0; j < request->specs_n; j++)
+            is_known |= names_service(name, &request->specs[j]);
+        if (!is_known) {
+            buf_printf(&cmd->text,
+                       "--upgrade-data names " BYTES_FMT ", which is not among the services",
+                       BYTES_ARG(name));
+            return false;
+        }
+        cmd_txn_add_arg(cmd, "upgrade_data", name);
+    }
+    return true;
+}
+
 static void apply_all(struct cmd_txn *cmd, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
@@ -88,6 +125,7 @@ static void apply_all(struct cmd_txn *cmd, const struct apply *request)
         struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, k);
         struct service *s = catalog_find_current(&cmd->control->context.catalog, spec->name);
 
+        cmd->upgrade = choose_upgrade(cmd, request, s, spec);
         if (s && cmd->meta.snapshots)
             apply_with_data(cmd, s, spec, &spec_id, &cmd->meta.snapshots[k]);
         else if (s)
@@ -95,6 +133,7 @@ static void apply_all(struct cmd_txn *cmd, const struct apply *request)
         else
             desired_state_add_service(cmd, spec, &cmd->services[k], &spec_id, DESIRED_RUNNING);
     }
+    cmd->upgrade = DATA_UPGRADE_NONE;
 }
 
 /* Returns false, with the reason in cmd->text, if one of the service names is unavailable. */
@@ -217,7 +256,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
     struct validate_error why = {0};
     struct deploy d = {0};
 
-    if (are_names_available(cmd, request) &&
+    if (are_names_available(cmd, request) && check_upgrades(cmd, request) &&
         deploy_prepare(&d, &cmd->control->context, cmd->turn, cmd->in->permissions, request,
                        cmd->services, &cmd->mem, &why) &&
         deploy_write_stacks(cmd, &d, &why)) {

@@ -329,20 +329,25 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
     if (stack_contents_describe_missing(&cmd->control->context.catalog, cmd->turn->state, &next,
                                         &cmd->text) ||
         !new_version_is_acyclic(cmd, &next, &s->id, 1) || !reclaim_names_and_ports(cmd, &next) ||
-        (with_data && !rollback_data_find_snapshot(cmd, s, &target, &next, &cmd->snapshot)))
+        (with_data && !rollback_data_find(cmd, s, &target, &next)))
         return false;
     buf_printf(&cmd->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
     version_describe(&cmd->text, cmd->turn->state, &s->id, &target);
-    if (with_data) {
+    if (cmd->upgrade) {
+        buf_str(&cmd->text, ", with the data that were retained when its major version changed "
+                            "(the present data are retained in their place)");
+    } else if (with_data) {
         buf_printf(&cmd->text, ", with the data of the snapshot %s (%s)",
                    ulid_text(&cmd->snapshot).s,
                    rollback_data_describe(&cmd->control->context.catalog, &next, &cmd->snapshot,
                                           &cmd->mem));
-        cmd->undo_log.why_irreversible =
-            "it has replaced data: use `kith rollback --with-data` again";
         rollback_data_mark_good(cmd, &s->id, &spec_id);
     }
+    if (with_data)
+        cmd->undo_log.why_irreversible =
+            "it has replaced data: use `kith rollback --with-data` again";
     warn_of_lost_protection(cmd, current, &next);
     new_version_derive(cmd, s, &target, &next, &spec_id);
+    cmd->upgrade = DATA_UPGRADE_NONE;
     return true;
 }

@@ -1,5 +1,6 @@
 #include "core/control/commands/release_revert.h"
 
+#include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/service_data.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
@@ -79,6 +80,8 @@ bool release_is_downgrade(const struct state *state, const struct release_row *r
         return false;
     if (e && e->on_rollback != ON_ROLLBACK_DEFAULT)
         return e->on_rollback == ON_ROLLBACK_KEEP;
+    if (e && data_upgrade_of(state, &e->id, &e->version))
+        return true;
     return service_data_outlives_version(current) && !(e && e->built) &&
            !release_spec_awaits_migration(current) && !shares_image_with_site(state, r, current);
 }

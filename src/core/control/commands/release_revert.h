@@ -31,7 +31,8 @@ bool release_spec_awaits_migration(const struct service_spec *spec);
 /* Whether an orphan has visitors, and can serve them beside its successor until that is healthy. */
 bool release_orphan_may_overlap(const struct service_spec *spec);
 /* Whether `earlier` would take a data service, such as a database, back to another image. That is a service with
- * persistent data that awaits no migration, and whose image is neither built nor shared with a stateless server. */
+ * persistent data that awaits no migration, and whose image is neither built nor shared with a stateless server, or
+ * one whose data were upgraded. */
 bool release_is_downgrade(const struct state *state, const struct release_row *r,
                           const struct service_spec *current, const struct service_spec *earlier);
 

@@ -1,5 +1,6 @@
 #include "core/control/commands/release_watch.h"
 
+#include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/spec_diff.h"
@@ -470,6 +471,7 @@ static kith_time progress_deadline_us(const struct pass *p)
         kith_time monitor_us = spec->rollback_ms == UINT32_MAX ? 0 : spec->rollback_ms * KITH_MS;
 
         since_us = kith_time_max(since_us, s->healthy_changed_us);
+        since_us = kith_time_max(since_us, data_upgrade_last_active_us(p->catalog, p->cmd.turn, s));
         extra_us =
             kith_time_max(extra_us, monitor_us + check_timing_delay_us(spec, /* uptime_us= */ 0));
     }

@@ -11,9 +11,9 @@
  *
  * A service that keeps crashing shortly after an earlier release was live is rolled back alone.
  *
- * A migration has no deadline, and is not interrupted when another service fails. The smaller side of a partition never
- * fails a release. After a partition, rows that an older release has left are set to the newest release. A command
- * on a single service stands, and shows as drift.
+ * A migration or an upgrade of data has no deadline, and is not interrupted when another service fails. The smaller
+ * side of a partition never fails a release. After a partition, rows that an older release has left are set to the
+ * newest release. A command on a single service stands, and shows as drift.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/release.h"

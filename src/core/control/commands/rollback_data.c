@@ -1,5 +1,6 @@
 #include "core/control/commands/rollback_data.h"
 
+#include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/spec_diff.h"
@@ -80,15 +81,19 @@ static const char *select_snapshot(struct cmd_txn *cmd, const struct service *s,
     return snapshot_why_blocked(c, cmd->turn->state, next_volume, ret, &cmd->mem);
 }
 
-bool rollback_data_find_snapshot(struct cmd_txn *cmd, const struct service *s,
-                                 const struct ulid *previous, const struct service_spec *next,
-                                 struct ulid *ret)
+bool rollback_data_find(struct cmd_txn *cmd, const struct service *s, const struct ulid *previous,
+                        const struct service_spec *next)
 {
-    const char *why = select_snapshot(cmd, s, previous, next, ret);
+    struct ulid snapshot;
+    const char *why = select_snapshot(cmd, s, previous, next, &snapshot);
 
-    if (why)
+    if (!why)
+        cmd->snapshot = snapshot;
+    else if (data_upgrade_has_retained(cmd->turn->state, &s->id, previous))
+        cmd->upgrade = DATA_UPGRADE_RESTORE;
+    else
         buf_printf(&cmd->text, "its data cannot be rolled back, and nothing has changed: %s", why);
-    return !why;
+    return !why || cmd->upgrade;
 }
 
 const char *rollback_data_describe(const struct catalog *c, const struct service_spec *spec,

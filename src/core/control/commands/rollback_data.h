@@ -3,11 +3,11 @@
 /* `kith rollback --with-data`: which snapshot has the data of a previous version (catalog/snapshot_rows.h). */
 #include "core/control/commands/cmd_txn.h"
 
-/* Finds the snapshot that was taken when the version `previous` ended. `next` is that version as it would be applied
- * again. Returns false, with the reason in cmd->text, if no such snapshot can be restored now. */
-bool rollback_data_find_snapshot(struct cmd_txn *cmd, const struct service *s,
-                                 const struct ulid *previous, const struct service_spec *next,
-                                 struct ulid *ret);
+/* Sets cmd->snapshot to the one that was taken when the version `previous` ended. Without that, sets cmd->upgrade if an
+ * upgrade has retained the data (catalog/data_upgrade.h). `next` is that version as it would be applied again. Returns
+ * false, with the reason in cmd->text, if neither can be restored now. */
+bool rollback_data_find(struct cmd_txn *cmd, const struct service *s, const struct ulid *previous,
+                        const struct service_spec *next);
 
 /* Says, in `mem`, what else the restore affects, and where the replaced data go. `spec` uses a volume of the
  * snapshot. */

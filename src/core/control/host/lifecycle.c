@@ -1,5 +1,6 @@
 #include "core/control/host/lifecycle.h"
 
+#include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/graceful_stop.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/host/admission.h"
@@ -86,7 +87,7 @@ static void start_process(struct context *c, struct turn *t, struct local_instan
     file_templates_render(c, i, &mem);
     log_source_prepare_start(c, i);
     data_dirs_prepare_start(c, i, &i->launch);
-    volume_mounts_resolve(c, i);
+    volume_mounts_resolve(c, &i->launch.container, &i->launch_mem);
     discard_layer_if_requested(c, t, i);
     if (i->launch.container.in_stack && !i->scheduled_run_ms)
         i->launch.version =
@@ -96,6 +97,8 @@ static void start_process(struct context *c, struct turn *t, struct local_instan
     i->launch.oom_score = memory_pressure_first_score(c, i);
     i->launch.postgres = (struct postgres_options){.enabled = spec_syncs_postgres(i->spec),
                                                    .keeps_wal = i->spec->backup != NULL};
+    i->launch.upgrade =
+        data_upgrade_make_options(t->state, &i->service, &i->spec_id, i->spec, &i->launch_mem);
     fencing_prepare_start(c, i);
     i->values_hash = spec_vars_hash(&c->catalog, i->spec);
     i->secrets_version = secret_versions_newest(t->state, i->spec);

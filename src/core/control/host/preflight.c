@@ -1,11 +1,18 @@
 #include "core/control/host/preflight.h"
 
+#include "core/control/catalog/data_upgrade.h"
+#include "core/control/catalog/versions.h"
 #include "core/control/common/context.h"
+#include "core/control/host/volume_mounts.h"
 #include "core/control/network/network.h"
+#include "core/control/placement/version_check.h"
 #include "core/control/secrets/sealing.h"
 #include "core/control/services/dedicated_uid.h"
+#include "core/control/stacks/bundles.h"
 #include "core/network/ruleset.h"
 #include "core/wire/text.h"
+#include "lib/base/name_syntax.h"
+#include "lib/base/postgres_names.h"
 
 /* Whether the service's sockets need a firewall mark. A host without cgroup2 or BPF refuses such a service. */
 static bool needs_firewall_mark(const struct context *c, const struct service_spec *spec)
@@ -13,25 +20,31 @@ static bool needs_firewall_mark(const struct context *c, const struct service_sp
     return spec->network.confined && c->network->active;
 }
 
-uint64_t preflight_start(struct context *c, struct turn *t, const struct service_spec *spec)
+static struct run_intent make_intent(struct context *c, struct turn *t,
+                                     const struct service_spec *spec)
 {
-    struct buf encoded = {0};
     struct bytes login = {0};
 
-    if (spec && spec->container.login.len)
+    if (spec->container.login.len)
         (void)sealing_open(&login, c, t->state, spec->container.login, &t->out->mem);
-    if (spec)
-        run_intent_encode(
-            &encoded,
-            &(struct run_intent){.service = spec_data_dir(spec),
-                                 .argv = spec->argv,
-                                 .argv_n = spec->argv_n ? 1 : 0,
-                                 .user = dedicated_uid_format_user(spec, &t->out->mem),
-                                 .container = spec->container,
-                                 .login = login,
-                                 .artifact = spec->artifact,
-                                 .network.mark = spec->network.confined ? RULESET_CONFINED : 0,
-                                 .network.mark_required = needs_firewall_mark(c, spec)});
+    return (struct run_intent){.service = spec_data_dir(spec),
+                               .argv = spec->argv,
+                               .argv_n = spec->argv_n ? 1 : 0,
+                               .user = dedicated_uid_format_user(spec, &t->out->mem),
+                               .container = spec->container,
+                               .login = login,
+                               .artifact = spec->artifact,
+                               .network.mark = spec->network.confined ? RULESET_CONFINED : 0,
+                               .network.mark_required = needs_firewall_mark(c, spec)};
+}
+
+/* `intent` may be NULL. */
+static uint64_t start_probe(struct context *c, struct turn *t, const struct run_intent *intent)
+{
+    struct buf encoded = {0};
+
+    if (intent)
+        run_intent_encode(&encoded, intent);
     /* The check is carried by the effect for data moves, as a pass of kind DATA_PASS_PROBE. */
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
                                          .wait = state_unstored_token(t->state),
@@ -43,6 +56,79 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
                                                        .probe = buf_bytes(&encoded)}});
     buf_deinit(&encoded);
     return c->last_transfer_id;
+}
+
+uint64_t preflight_start(struct context *c, struct turn *t, const struct service_spec *spec)
+{
+    if (!spec)
+        return start_probe(c, t, /* intent= */ NULL);
+    struct run_intent intent = make_intent(c, t, spec);
+
+    return start_probe(c, t, &intent);
+}
+
+/* ---- updates ---- */
+
+static void add_sealed(struct run_intent *intent, struct run_secret *all, struct run_secret secret)
+{
+    if (intent->sealed_n < RUN_INTENT_SEALED_MAX_ITEMS && secret.value.len <= RUN_SECRET_VALUE_MAX)
+        all[intent->sealed_n++] = secret;
+}
+
+/* The probe gets no more of the bundle than it needs to recognize a database server and to find its data. */
+static void reveal_data_settings(struct run_intent *intent, const struct bundle *b,
+                                 struct arena *mem)
+{
+    struct run_secret *all = arena_array(mem, RUN_INTENT_SEALED_MAX_ITEMS, sizeof(*all));
+
+    intent->sealed = all;
+    for (uint32_t k = 0; k < b->entrypoint_n && k < POSTGRES_LEADING_WORDS; k++)
+        add_sealed(intent, all,
+                   (struct run_secret){.use.name = bytes_str(SEALED_ENTRYPOINT),
+                                       .value = b->entrypoint[k]});
+    for (uint32_t k = 0; k < b->command_n && k < POSTGRES_LEADING_WORDS; k++)
+        add_sealed(
+            intent, all,
+            (struct run_secret){.use.name = bytes_str(SEALED_COMMAND), .value = b->command[k]});
+    for (uint32_t k = 0; k < b->env_n; k++) {
+        if (postgres_variable_is_examined(b->env[k].name))
+            add_sealed(
+                intent, all,
+                (struct run_secret){.use.variable = b->env[k].name, .value = b->env[k].value});
+    }
+}
+
+/* Also checks that the version `next` fits the instance's data, unless a snapshot is going to replace them. */
+static uint64_t start_update_probe(struct context *c, struct turn *t,
+                                   const struct local_instance *i, const struct service *s,
+                                   const struct service_spec *next)
+{
+    struct arena *mem = &t->out->mem;
+    struct run_intent intent = make_intent(c, t, next);
+    struct ulid snapshot = version_snapshot(t->state, &s->id, &s->row.spec);
+    struct bundle bundle;
+    struct buf slot = {0};
+
+    if (!next->container.image.len ||
+        bundles_open_part(&bundle, c, t->state, next->stack.name, &next->sealed, mem))
+        return start_probe(c, t, &intent);
+    slot_print(&slot, &i->slot);
+    intent.slot = buf_bytes(&slot);
+    intent.argv_n = next->argv_n;
+    intent.env = next->env;
+    intent.env_n = next->env_n;
+    intent.postgres.enabled = spec_syncs_postgres(next);
+    if (ulid_is_zero(&snapshot))
+        intent.upgrade = data_upgrade_make_options(t->state, &s->id, &s->row.spec, next, mem);
+    if (s->has_verdict) /* it has done that before, and returns after the failure of a later version */
+        intent.upgrade.action = DATA_UPGRADE_NONE;
+    volume_mounts_resolve(c, &intent.container, mem);
+    reveal_data_settings(&intent, &bundle, mem);
+    uint64_t number = start_probe(c, t, &intent);
+
+    bundles_wipe(&bundle);
+    buf_deinit(&slot);
+    return number;
 }
 
 static bool needs_strict_check(const struct service_spec *next)
@@ -73,7 +159,7 @@ bool preflight_allows(struct context *c, struct turn *t, struct local_instance *
     if (!p->passed && !p->probe_id && t->now_us >= p->retry_us) {
         if (next->stack.name.len && next->check.kind == CHECK_KIND_NONE)
             listen_wait_prepare_update(c, t, i);
-        p->probe_id = preflight_start(c, t, next);
+        p->probe_id = start_update_probe(c, t, i, s, next);
     }
     if (!p->passed && !p->probe_id)
         *at_us = kith_time_min(*at_us, p->retry_us);
@@ -91,6 +177,15 @@ static void record_refusal(struct turn *t, struct local_instance *i, struct byte
         ulid_text(&i->preflight.version).s, BYTES_ARG(why));
 }
 
+/* Waiting would not help. And after a reboot the refused version would start in place of the running one. */
+static void reject_version(struct context *c, struct turn *t, const struct local_instance *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    if (s && ulid_equal(&s->row.spec, &i->preflight.version))
+        (void)version_check_reject(c, t, s, arena_str(&t->out->mem, buf_bytes(&i->refusal)));
+}
+
 void preflight_on_result(struct local_instances *locals, struct context *c, struct turn *t,
                          const struct event_data_moved *e)
 {
@@ -103,7 +198,8 @@ void preflight_on_result(struct local_instances *locals, struct context *c, stru
         i->preflight.probe_id = 0;
         /* Unless the check is strict, a version that can start nowhere passes, so that its start fails and it is
          * rolled back. */
-        i->preflight.passed = !e->why.len || (!i->preflight.strict && !e->host_fault);
+        i->preflight.passed =
+            !e->why.len || (!i->preflight.strict && !e->host_fault && !e->is_refused);
         i->preflight.retry_us = t->now_us + PREFLIGHT_RETRY;
         if (i->preflight.passed && !i->preflight.failed)
             continue;
@@ -111,5 +207,7 @@ void preflight_on_result(struct local_instances *locals, struct context *c, stru
         if (i->preflight.failed)
             record_refusal(t, i, e->why);
         local_instance_publish(c, t, i);
+        if (e->is_refused)
+            reject_version(c, t, i);
     }
 }

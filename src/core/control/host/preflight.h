@@ -3,7 +3,7 @@
 /*
  * Checks whether this host could start a service, which also fetches its image (workload/runner/probe.h). The check
  * runs whenever a healthy instance must stop before its successor can start: in a move with data, and in an update that
- * cannot run both versions side by side.
+ * cannot run both versions side by side. A version that does not fit the instance's data is rolled back at once.
  */
 #include "core/control/host/local_instance.h"
 

@@ -1,4 +1,5 @@
 #include "core/control/host/rolling_update.h"
+#include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/transition.h"
 #include "core/control/stacks/start_order.h"
 
@@ -362,7 +363,8 @@ static bool may_overlap(const struct context *c, const struct service *s,
            may_start_first(c, s, i, next) && !next->distinct_hosts &&
            !slot_data_follows_slot(&c->catalog, i->spec, local_own_placement(c, i)) &&
            !slot_data_is_tracked(next) && i->spec->partition == PARTITION_AVAILABLE &&
-           next->partition == PARTITION_AVAILABLE && !is_known_by_address(&c->catalog, s);
+           next->partition == PARTITION_AVAILABLE && !is_known_by_address(&c->catalog, s) &&
+           !data_upgrade_of(c->catalog.state, &s->id, &s->row.spec);
 }
 
 /* Whether there is still time for a replacement to be placed. */

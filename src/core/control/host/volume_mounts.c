@@ -411,10 +411,10 @@ static bool stands_in_for_tmpfs(struct bytes name)
            bytes_equal_str(bytes_of(name.data + name.len - len, len), VOLUME_TMPFS_SUFFIX);
 }
 
-void volume_mounts_resolve(const struct context *c, struct local_instance *i)
+void volume_mounts_resolve(const struct context *c, struct container_spec *container,
+                           struct arena *mem)
 {
-    struct container_spec *container = &i->launch.container;
-    struct mount_spec *mounts = arena_array(&i->launch_mem, container->mounts_n, sizeof(*mounts));
+    struct mount_spec *mounts = arena_array(mem, container->mounts_n, sizeof(*mounts));
 
     for (uint32_t k = 0; k < container->mounts_n; k++) {
         mounts[k] = container->mounts[k];
@@ -424,8 +424,7 @@ void volume_mounts_resolve(const struct context *c, struct local_instance *i)
 
         if (stands_in_for_tmpfs(mounts[k].volume) && !mounts[k].read_only)
             mounts[k].mode = 0777; /* every user can write to a tmpfs */
-        mounts[k].volume =
-            v ? arena_bytes(&i->launch_mem, bytes_str(ulid_text(&v->id).s)) : (struct bytes){0};
+        mounts[k].volume = v ? arena_bytes(mem, bytes_str(ulid_text(&v->id).s)) : (struct bytes){0};
     }
     container->mounts = mounts;
 }

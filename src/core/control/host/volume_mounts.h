@@ -34,8 +34,9 @@ bool volume_mounts_are_locked(const struct context *c, const struct data_lock *l
 /* Releases the host's data lock. After a restore, an instance that had exhausted its restarts may start again. */
 void volume_mounts_unlock(struct local_instances *locals, struct context *c, const struct turn *t);
 
-/* In i->launch, replaces the names of volumes by their ids. */
-void volume_mounts_resolve(const struct context *c, struct local_instance *i);
+/* Replaces the names of volumes by their ids, in a copy of the mounts in `mem`. */
+void volume_mounts_resolve(const struct context *c, struct container_spec *container,
+                           struct arena *mem);
 
 /* Whether the volumes of this specification are ready on another live host, on which it may run. */
 bool volume_mounts_are_elsewhere(const struct context *c, const struct service_spec *spec);

@@ -1,5 +1,6 @@
 #include "core/control/placement/version_check.h"
 
+#include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/transition.h"
 #include "core/control/catalog/versions.h"
@@ -175,14 +176,16 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
     if (undecided)
         progress_compute(&c->catalog, s, &p);
     bool good = is_good(s, &p) || (undecided && !service_is_held(s) && is_known_good(t, s));
-    bool in_minority = !good && p.unhealthy_new && is_in_minority(scheduler, c, t, s);
+    bool is_excused =
+        !good && p.unhealthy_new &&
+        (is_in_minority(scheduler, c, t, s) || data_upgrade_is_running(&c->catalog, s));
 
-    if (in_minority) /* the timer restarts after the partition */
+    if (is_excused) /* the timer restarts afterwards */
         *at_us = kith_time_min(*at_us, t->now_us + RECHECK_INTERVAL);
-    if (!good && p.unhealthy_new && !in_minority)
+    if (!good && p.unhealthy_new && !is_excused)
         timer = ensure_timer(timers, s, t->now_us);
     else
-        suspend_timer(timers, s, good || in_minority || p.updated_count >= p.desired_count,
+        suspend_timer(timers, s, good || is_excused || p.updated_count >= p.desired_count,
                       t->now_us);
     if (timer && p.updated_count > timer->max_healthy) {
         timer->max_healthy = p.updated_count;
