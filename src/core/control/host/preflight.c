@@ -166,6 +166,20 @@ bool preflight_allows(struct context *c, struct turn *t, struct local_instance *
     return p->passed;
 }
 
+bool preflight_is_pending(const struct local_instances *locals, const struct service *s)
+{
+    struct local_instance *i;
+
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
+    {
+        if (ulid_equal(&i->service, &s->id) && i->state == INSTANCE_STATE_RUNNING &&
+            ulid_equal(&i->preflight.version, &s->row.spec) &&
+            !ulid_equal(&i->spec_id, &s->row.spec) && !i->preflight.passed)
+            return true;
+    }
+    return false;
+}
+
 static void record_refusal(struct turn *t, struct local_instance *i, struct bytes why)
 {
     why = wire_text_sanitize(&t->out->mem, why, INSTANCE_ROW_REFUSAL_MAX);

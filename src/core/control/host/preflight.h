@@ -19,6 +19,8 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
  * failure, lowers *at_us to the time of the retry. */
 bool preflight_allows(struct context *c, struct turn *t, struct local_instance *i,
                       const struct service *s, kith_time *at_us);
+/* Whether an instance of the service keeps running because the check of the current version has not passed. */
+bool preflight_is_pending(const struct local_instances *locals, const struct service *s);
 void preflight_on_result(struct local_instances *locals, struct context *c, struct turn *t,
                          const struct event_data_moved *e);
 

@@ -139,6 +139,16 @@ static kith_time conversion_delay(const struct volume_ctx *w, const struct conve
     return copy_policy_needs_pool(&p->policy) ? 0 : CONVERT_LEAVE_DELAY;
 }
 
+/* A conversion stops the services, which must not happen for a version that is then refused. */
+static bool awaits_preflight(const struct volume_ctx *w, const struct volume_group *group)
+{
+    for (uint32_t k = 0; k < group->services_n; k++) {
+        if (preflight_is_pending(w->instances, group->services[k]))
+            return true;
+    }
+    return false;
+}
+
 static void convert_if_needed(struct volume_ctx *w, struct bytes name)
 {
     struct volume_group group = volumes_group(&w->context->catalog, name, &w->draft.mem);
@@ -166,7 +176,7 @@ static void convert_if_needed(struct volume_ctx *w, struct bytes name)
         tasks_get(w->tasks, w->turn, TASK_CONVERT_TIMER, &first->id, &first->move)->updated_us;
 
     if (volume_ctx_check_deadline(w, since_us + p.delay_us) && !w->draft.new_items &&
-        w->context->data_lock.mode == DATA_LOCK_NONE)
+        w->context->data_lock.mode == DATA_LOCK_NONE && !awaits_preflight(w, &group))
         begin_conversion(w, &p);
 }
 

@@ -3,6 +3,7 @@
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/data_dirs.h"
+#include "core/control/host/preflight.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/pool_ops.h"
 
@@ -36,7 +37,8 @@ static void register_directory(struct volume_ctx *w, const struct service *s)
     const struct placement *p = first_placement(s);
 
     if (!p || !replicas_pools_directory(&c->catalog, s) ||
-        volumes_directory_of(w->draft.base, spec) || replicas_awaits_data(&c->catalog, s))
+        volumes_directory_of(w->draft.base, spec) || replicas_awaits_data(&c->catalog, s) ||
+        preflight_is_pending(w->instances, s))
         return;
     struct data_location data = slot_data_locate(&c->catalog, p);
     struct volume v = {.id = data.lineage,
