@@ -237,7 +237,10 @@ bool new_version_keep_additions(const struct catalog *c, struct service_spec *sp
         copies = own->count || !next->count ? *own : *next;
         copies.count = own->count > next->count ? own->count : next->count;
         copies.snapshots = own->snapshots > next->snapshots ? own->snapshots : next->snapshots;
+        copies.sync = own->sync;
         added.copies = &copies;
+    } else if (spec_syncs_postgres(from)) { /* a move into the pool would restart it too */
+        added.copies = NULL;
     }
     return copy_protection(c, spec, &added, mem);
 }

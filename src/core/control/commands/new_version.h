@@ -36,7 +36,8 @@ bool new_version_is_unproven(const struct state *state, struct bytes stack, cons
  * its additions, because a lower retention would delete backups. Returns whether `spec` has changed. */
 bool new_version_keep_protection(const struct catalog *c, struct service_spec *spec,
                                  const struct service *s, struct arena *mem);
-/* Gives `spec` what `from` adds to its protection, but none of the settings that `from` changes. */
+/* Gives `spec` what `from` adds to its protection, but none of the settings that `from` changes. `data.sync` is no
+ * such addition: it restarts the process, and the image may not support it. */
 bool new_version_keep_additions(const struct catalog *c, struct service_spec *spec,
                                 const struct service_spec *from, struct arena *mem);
 /* Applies `version` again or, if that is zero, the newest earlier version that differs from the running one and is
