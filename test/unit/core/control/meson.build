@@ -10,6 +10,7 @@ unit_modules = [
     'bus/bus_start',
     'services/bus',
     'catalog/catalog',
+    'catalog/data_upgrade',
     'services/edge_history',
     'catalog/edge_seeds',
     'services/mesh_addresses',
