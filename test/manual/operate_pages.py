@@ -147,6 +147,13 @@ def rotate_keys(page, lab):
     page.await_output("kith status", "")
 
 
+@scenario("docs/guides/operate/postgres-upgrades.md", servers=1, setup=False)
+def postgres_upgrades(page, _lab):
+    """The stand-ins of this lab are not PostgreSQL."""
+    for command in ("kith deploy", "kith exec"):
+        page.delegate(command, "test/cluster/data/long_postgres_upgrade.py")
+
+
 @scenario("docs/guides/operate/snapshots.md")
 def snapshots(page, lab):
     lab.provide_images("postgres:16")
