@@ -165,7 +165,8 @@ static const char *make_entry(const struct schema_key *key)
     const char *example = cut_example(key);
 
     if (key->type == SCHEMA_CHOICE)
-        return arena_printf(&mem, "%s: %s", key->name, key->choices[1].name);
+        return arena_printf(&mem, "%s: %s", key->name,
+                            key->choices[key->choices[1].name ? 1 : 0].name);
     if (strstr(example, ": NAME") || strstr(example, ": SERVICE"))
         return arena_printf(&mem, "%s: http", key->name);
     return example;

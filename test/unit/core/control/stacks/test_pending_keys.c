@@ -8,6 +8,7 @@
 
 #include "app_stack.h"
 #include "key_examples.h"
+#include "sync_model.h"
 
 #include <stdlib.h>
 
@@ -266,6 +267,8 @@ static struct world *start_cluster(const struct verdict *example)
 
     memset(&seen, 0, sizeof(seen));
     w->on_effect = observe_effect;
+    if (has_word(example->paths, "data.sync"))
+        (void)sync_model_new(w);
     for (unsigned k = 0; k < HOSTS; k++) {
         w->nodes[k].control->endpoints.discovery.mesh_used = true;
         w->nodes[k].control->endpoints.discovery.mesh_used_us = w->now_us + KITH_HOUR;
