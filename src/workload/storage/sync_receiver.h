@@ -7,8 +7,8 @@
  * The image is a user's, so its container has no network. Two processes relay between a Unix socket and the database.
  *
  * PostgreSQL sends WAL after its own flush, so waiting for a second one would halve a client's commit rate. The
- * receiver therefore writes through a volatile overlay, on which fsync() returns at once. Its WAL is complete only until
- * the host reboots.
+ * receiver therefore writes through a volatile overlay, on which fsync() returns at once. Its WAL is complete only
+ * until the host reboots.
  */
 #include "workload/storage/sync_received.h"
 

@@ -162,6 +162,8 @@ def the_key_is_refused_beside_an_older_host(shop):
     with released_daemon(shop, older):
         shop.hosts.await_voters()
         expect_in("the refusal", "upgrade them first", shop.refusal("deploy", "-f", shop.write_project()))
+        expect_in("that of a major upgrade", "upgrade them first",
+                  shop.refusal("deploy", "-f", shop.write_project({"snapshots": 1}), "--upgrade-data", "db"))
     expect("the start of the server", client.execute("SELECT pg_postmaster_start_time()"), started)
     shop.settle(client)
 

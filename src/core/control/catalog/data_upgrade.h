@@ -12,6 +12,8 @@
 #include "core/state/turn.h"
 #include "core/wire/gen/run.h"
 
+#define FEATURE_DATA_UPGRADE 6
+
 enum data_upgrade data_upgrade_of(const struct state *state, const struct ulid *service,
                                   const struct ulid *version);
 /* Whether an earlier image may have written the data, and the image of `next` neither runs on them nor is about to

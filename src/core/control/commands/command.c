@@ -98,9 +98,16 @@ static enum data_upgrade choose_upgrade(const struct cmd_txn *cmd, const struct 
     return DATA_UPGRADE_NONE;
 }
 
-/* Returns false, with the reason in cmd->text, if `upgrade_data` names a service that the request lacks. */
+/* Returns false, with the reason in cmd->text, if `upgrade_data` names a service that the request lacks, or if a host
+ * would start the new image without an upgrade. */
 static bool check_upgrades(struct cmd_txn *cmd, const struct apply *request)
 {
+    if (request->upgrade_data_n &&
+        members_feature_level(cmd->control->context.catalog.members) < FEATURE_DATA_UPGRADE) {
+        buf_str(&cmd->text, "hosts with an earlier version of Kith do not support --upgrade-data: "
+                            "upgrade them first");
+        return false;
+    }
     for (uint32_t k = 0; k < request->upgrade_data_n; k++) {
         struct bytes name = request->upgrade_data[k];
         bool is_known = false;

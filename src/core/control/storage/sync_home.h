@@ -14,8 +14,8 @@
  * - Going alone, when the session has ended: probe the disks, have the voters record no standby, and then remove the
  *   gate. A home with a failed disk thus leaves the record to the standby.
  * - A start of the server begins with the same two steps (host/sync_start.h).
- * - While no server runs, the record stays. A snapshot of that time is complete automatically, so a standby that has one
- *   is recorded without a session.
+ * - While no server runs, the record stays. A snapshot of that time needs no WAL, so a standby that has one is
+ *   recorded without a session.
  *
  * A record without a standby always has a new id. Once the home sees that id, none of its earlier proposals can take
  * effect, and no standby had been promoted.

@@ -1,8 +1,8 @@
 #ifndef KITH_TEST_CONTROL_SYNC_MODEL_H
 #define KITH_TEST_CONTROL_SYNC_MODEL_H
 /*
- * A model of one PostgreSQL with `data.sync` and of its receivers, for pool_disks.h, which has the commits. The database
- * is in the first volume that its container mounts.
+ * A model of one PostgreSQL with `data.sync` and of its receivers, for pool_disks.h, which has the commits. The
+ * database is in the first volume that its container mounts.
  *
  * It takes the worst case of each trap: commits wait only after the barrier, a receiver gets nothing that no commit
  * waits for, and a reboot loses all WAL that was not sealed. The log gets a line "WRONG ..." when the server runs on

@@ -1,4 +1,4 @@
-/* Synchronous replication under single faults, and under random ones. sync_model.h and pool_disks.h have the invariants.
+/* Synchronous replication under single and random faults. sync_model.h and pool_disks.h have the invariants.
  * KITH_SEED and KITH_SEEDS choose the seeds. With -DKITH_PLANT, each step of the protocol is shown to be needed. */
 #include "copy_cluster.h"
 #include "lib/base/plant.h"
