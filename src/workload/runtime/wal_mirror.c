@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define DONE        ".done"
 #define CHUNK_BYTES (32 * WAL_PAGE_BYTES)
 #define SPARE_BYTES (UINT64_C(256) << 20) /* what may be written while a snapshot is taken */
 
@@ -87,7 +88,47 @@ static bool sync_files(int from, int to, bool (*is_wanted)(const char *name), st
     return true;
 }
 
-static bool sync_subdirectory(const struct wal_mirror *m, const char *name)
+static bool is_segment_done(const char *name)
+{
+    return strlen(name) > WAL_NAME_LEN && strcmp(name + WAL_NAME_LEN, DONE) == 0;
+}
+
+static bool is_other_status(const char *name)
+{
+    return !is_segment_done(name);
+}
+
+/* The target may have segments that the server has archived and recycled. Unless they are marked, a server that gets
+ * them archives them again, which the usual archive_command refuses forever. */
+static bool sync_archive_status(const struct wal_mirror *m, int from, int to)
+{
+    const char **marks = postgres_list_names(to, m->mem);
+    struct wal_listing all;
+
+    if (!marks || !wal_list(&all, m->target, /* suffix= */ NULL, m->mem))
+        return false;
+    for (; *marks; marks++) {
+        if (is_segment_done(*marks) &&
+            !has_entry(m->target, arena_printf(m->mem, "%.*s", WAL_NAME_LEN, *marks)))
+            (void)unlinkat(to, *marks, 0);
+    }
+    for (const struct wal_segment *s = all.items; s < all.items + all.count; s++) {
+        const char *done = arena_printf(m->mem, "%s" DONE, s->file.s);
+
+        if (!has_entry(to, done) && (has_entry(from, done) || !has_entry(m->source, s->file.s)) &&
+            !create_empty(to, done, from))
+            return false;
+    }
+    return sync_files(from, to, is_other_status, m->mem);
+}
+
+static bool sync_summaries(const struct wal_mirror *m, int from, int to)
+{
+    return sync_files(from, to, /* is_wanted= */ NULL, m->mem);
+}
+
+static bool sync_subdirectory(const struct wal_mirror *m, const char *name,
+                              bool (*sync)(const struct wal_mirror *m, int from, int to))
 {
     int from = beneath_open(m->source, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
     struct stat st;
@@ -100,14 +141,14 @@ static bool sync_subdirectory(const struct wal_mirror *m, const char *name)
         return close_after(from, false);
     int to = beneath_open(m->target, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
 
-    return close_after(
-        from, close_after(to, to >= 0 && sync_files(from, to, /* is_wanted= */ NULL, m->mem)));
+    return close_after(from, close_after(to, to >= 0 && sync(m, from, to)));
 }
 
 static bool sync_other_files(const struct wal_mirror *m)
 {
     return sync_files(m->source, m->target, is_history_file, m->mem) &&
-           sync_subdirectory(m, "archive_status") && sync_subdirectory(m, "summaries");
+           sync_subdirectory(m, "archive_status", sync_archive_status) &&
+           sync_subdirectory(m, "summaries", sync_summaries);
 }
 
 /* ---- segments ---- */
@@ -228,6 +269,20 @@ static bool find_first_wanted(uint64_t *ret, const struct wal_mirror *m)
     return true;
 }
 
+/* A copy whose original was recycled before its end was read must not pass for the whole segment later. */
+static bool remove_unfinished(const struct wal_mirror *m, uint64_t before_lsn)
+{
+    struct wal_listing all;
+    bool ok = wal_list(&all, m->target, WAL_OPEN, m->mem);
+
+    for (const struct wal_segment *s = all.items; ok && s < all.items + all.count; s++) {
+        if (s->is_open && s->lsn < before_lsn &&
+            !has_entry(m->source, arena_printf(m->mem, "%.*s", WAL_NAME_LEN, s->file.s)))
+            ok = unlinkat(m->target, s->file.s, 0) == 0;
+    }
+    return ok;
+}
+
 /* A segment is complete if it had a successor before it was read. */
 bool wal_mirror_update(const struct wal_mirror *m)
 {
@@ -236,7 +291,9 @@ bool wal_mirror_update(const struct wal_mirror *m)
 
     if (!find_first_wanted(&first_lsn, m) || !wal_list(&all, m->source, /* suffix= */ NULL, m->mem))
         return false;
-    for (size_t i = 0, count = count_until_last_used(m->source, &all); i < count; i++) {
+    size_t count = count_until_last_used(m->source, &all);
+
+    for (size_t i = 0; i < count; i++) {
         const struct wal_segment *s = &all.items[i];
 
         if (s->lsn + all.segment_bytes <= first_lsn || has_entry(m->target, s->file.s) ||
@@ -245,7 +302,8 @@ bool wal_mirror_update(const struct wal_mirror *m)
         if (!mirror_segment(m, s, all.segment_bytes, /* is_complete= */ i + 1 < count))
             return false;
     }
-    return m->keeps_inodes || sync_other_files(m);
+    return remove_unfinished(m, count ? all.items[count - 1].lsn : 0) &&
+           (m->keeps_inodes || sync_other_files(m));
 }
 
 bool wal_mirror_add_spares(const struct wal_mirror *m)

@@ -238,6 +238,31 @@ static void test_a_snapshot_that_lacks_a_recycled_segment_fails(void **state)
     tear_down(&f);
 }
 
+/* The archive has segments 0 and 1, but the mirror has seen only the beginning of 1. */
+static void test_recycled_segments_are_not_archived_again(void **state)
+{
+    (void)state;
+    struct fixture f;
+
+    set_up(&f, 1);
+    start_server(&f, /* keeps_wal= */ true);
+    expect_success(&f, postgres_wal_update_mirror(&f.wal));
+    write_wal(&f, 2 * WRITER_SEGMENT);
+    set_redo(&f, f.writer.stream.len - 1);
+    assert_int_equal(unlink(wal_writer_path(postgres_wal_path(&f.wal), WRITER_SEGMENT, "", &f.mem)),
+                     0);
+    stop_server(&f);
+    expect_success(&f, postgres_wal_move_back(&f.wal));
+    const char *status = path_in(&f, f.pg_wal, "archive_status");
+
+    wal_writer_run("test ! -e %s", wal_writer_path(f.pg_wal, WRITER_SEGMENT, "", &f.mem));
+    wal_writer_run("test $(ls %s | wc -l) = 1 -a -e %s", status,
+                   wal_writer_path(status, 0, ".done", &f.mem));
+    start_server(&f, /* keeps_wal= */ true);
+    wal_writer_run("test -z \"$(ls %s/archive_status)\"", postgres_wal_path(&f.wal));
+    tear_down(&f);
+}
+
 static void test_a_copy_of_the_files_is_sealed_twice(void **state)
 {
     (void)state;
@@ -352,6 +377,7 @@ int main(void)
         cmocka_unit_test(test_random_histories_leave_ordinary_snapshots),
         cmocka_unit_test(test_sealing_on_btrfs_creates_no_inode),
         cmocka_unit_test(test_a_snapshot_that_lacks_a_recycled_segment_fails),
+        cmocka_unit_test(test_recycled_segments_are_not_archived_again),
         cmocka_unit_test(test_a_copy_of_the_files_is_sealed_twice),
         cmocka_unit_test(test_lost_wal_is_not_replaced),
         cmocka_unit_test(test_the_wal_of_a_moved_data_directory_is_kept),
