@@ -10,6 +10,7 @@
 #include "workload/runtime/beneath.h"
 #include "workload/runtime/exec_plan.h"
 #include "workload/runtime/postgres_config.h"
+#include "workload/runtime/postgres_files.h"
 #include "workload/runtime/postgres_wal.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/storage_layout.h"
@@ -34,6 +35,7 @@
 #define RELOAD_ATTEMPTS 20
 #define WATCH_POLL_MS   200 /* without a pidfd or inotify */
 #define SMALL_FILE_MAX  ((size_t)64 << 10)
+#define TABLESPACES     "pg_tblspc"
 #define SENDER_TITLE    "walsender " POSTGRES_ROLE " "
 
 /* The lines of postmaster.pid, which PostgreSQL calls LOCK_FILE_LINE_*. */
@@ -409,11 +411,27 @@ static bool await_barrier(struct server *v)
                                    "may show an error in its configuration");
 }
 
+/* Appends the settings and the tablespaces, and returns whether the gate is there. The WAL does not create the
+ * directory of a new tablespace, so the standby needs a snapshot that has it. */
+static bool read_config(struct server *v, struct buf *out)
+{
+    bool has_gate = postgres_config_has_gate(v->pgdata, ulid_text(&v->offer->session).s, out);
+    int dir = beneath_open(v->pgdata, TABLESPACES, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
+    struct arena mem = {0};
+
+    if (dir < 0)
+        return has_gate;
+    for (const char **name = postgres_list_names(dir, &mem); name && *name; name++)
+        buf_printf(out, "/%s", *name);
+    close(dir);
+    arena_deinit(&mem);
+    return has_gate;
+}
+
 static bool is_config_unchanged(struct server *v, const struct buf *original)
 {
     struct buf now = {0};
-    bool same = postgres_config_has_gate(v->pgdata, ulid_text(&v->offer->session).s, &now) &&
-                bytes_equal(buf_bytes(&now), buf_bytes(original));
+    bool same = read_config(v, &now) && bytes_equal(buf_bytes(&now), buf_bytes(original));
 
     buf_deinit(&now);
     return same;
@@ -429,11 +447,14 @@ static bool watch_sender(struct server *v)
 
     if (!open_pgdata(v) || !open_process(v, v->offer->sender, &sender) || !is_sender(v, sender.pid))
         return backup_job_fail(v->job, "the connection to the standby has ended");
-    bool polls = sender.pidfd < 0 ||
-                 inotify_add_watch(changes, arena_printf(v->mem, "/proc/self/fd/%d", v->pgdata),
-                                   IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE) < 0;
+    bool polls =
+        sender.pidfd < 0 ||
+        inotify_add_watch(changes, arena_printf(v->mem, "/proc/self/fd/%d", v->pgdata),
+                          IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE) < 0 ||
+        inotify_add_watch(changes, arena_printf(v->mem, "/proc/self/fd/%d/" TABLESPACES, v->pgdata),
+                          IN_CREATE | IN_DONT_FOLLOW) < 0;
 
-    (void)postgres_config_has_gate(v->pgdata, ulid_text(&v->offer->session).s, &config);
+    (void)read_config(v, &config);
     while (!process_has_exited(&sender) && is_config_unchanged(v, &config)) {
         struct pollfd fds[] = {{.fd = sender.pidfd, .events = POLLIN},
                                {.fd = changes, .events = POLLIN}};
@@ -445,7 +466,7 @@ static bool watch_sender(struct server *v)
     buf_deinit(&config);
     return backup_job_fail(v->job, process_has_exited(&sender)
                                        ? "the connection to the standby has ended"
-                                       : POSTGRES_AUTO_CONF " has changed");
+                                       : "its settings or its tablespaces have changed");
 }
 
 bool sync_server_run(struct pool_set *s)
