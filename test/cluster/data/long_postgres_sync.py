@@ -8,7 +8,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from sync_lab import VOLUME, Client, enter_namespaces, psycopg2, run_steps, started_shop  # noqa: E402
+from sync_lab import MOUNT_POINTS, VOLUME, Client, enter_namespaces, psycopg2, run_steps, started_shop  # noqa: E402
 
 from cluster import expect, expect_in, expect_not_in, finish, wait  # noqa: E402
 
@@ -144,6 +144,21 @@ def the_gate_is_reset(shop):
     shop.settle(client)
 
 
+def a_new_tablespace_reaches_the_standby(shop):
+    """Its directory is not in the WAL, so the standby is admitted again with a new snapshot."""
+    _, _, _, client = begin(shop)
+    session, location = session_of(client), MOUNT_POINTS[shop.version] + "/tablespace"
+    shop.hosts.kith("exec", "shop-db", "--", "install", "-d", "-o", "postgres", location)
+    client.administer(f"CREATE TABLESPACE apart LOCATION '{location}'", "CREATE TABLE apart TABLESPACE apart AS SELECT 1 AS n")
+    await_new_session(shop, client, session)
+    home, standby, _ = shop.await_protection()
+    home.power_off()
+    await_takeover(shop, standby)
+    shop.settle(client)
+    expect("its table", client.execute("SELECT n FROM apart"), [1])
+    shop.reboot(home)
+
+
 def a_move_and_a_release_end_protected(shop):
     """After a planned move and a new version, the next failover still loses nothing."""
     _, _, third, client = begin(shop)
@@ -195,6 +210,7 @@ def a_forced_promotion_states_its_loss(shop):
 
 def unsuitable_settings_are_refused(shop):
     """A setting in the command is refused at once. One in the configuration is reported, while the database serves."""
+    shop.deploy()
     _, _, _, client = begin(shop)
     for data, service, reason in (({"copies": 1, "sync": "postgres", "together": True}, {}, "data.together"),
                                   ({"copies": 1, "sync": "postgres", "failover": "manual"}, {}, "failover: automatic"),
@@ -203,6 +219,7 @@ def unsuitable_settings_are_refused(shop):
     client.administer("ALTER SYSTEM SET fsync = off", "SELECT pg_reload_conf()")
     wait("the reason", lambda: "fsync=off" in shop.volume()["problem"], 60, 0.5)
     client.await_commit()
+    expect_in("a deploy", "warning: the database in shop_rows is unprotected", shop.deploy())
     wait("the alert", lambda: "volume-degraded" in shop.hosts.kith("alerts"), 120, 2)
     client.administer("ALTER SYSTEM RESET fsync", "SELECT pg_reload_conf()")
     shop.await_protection()
@@ -229,8 +246,8 @@ def removing_the_key_puts_everything_back(shop):
 
 STEPS = [the_deploy_returns_with_a_protected_database, the_home_loses_power, the_standby_loses_power, the_home_is_cut_off,
          the_disk_of_the_home_fails, a_session_outlives_restarts_of_kithd, waiting_clients_hold_every_connection, the_gate_is_reset,
-         a_move_and_a_release_end_protected, both_hosts_lose_power, a_forced_promotion_states_its_loss,
-         unsuitable_settings_are_refused, removing_the_key_puts_everything_back]
+         a_new_tablespace_reaches_the_standby, a_move_and_a_release_end_protected, both_hosts_lose_power,
+         a_forced_promotion_states_its_loss, unsuitable_settings_are_refused, removing_the_key_puts_everything_back]
 
 
 def main():

@@ -392,6 +392,28 @@ static void print_urls(struct connection *conn, const struct service_spec *specs
         print_ingress_problems(conn);
 }
 
+/* A deploy waits for the admission of a standby, but not if something prevents that. */
+static void print_unprotected(struct connection *conn, const struct apply *request)
+{
+    bool syncs = false;
+
+    for (uint32_t i = 0; i < request->specs_n; i++)
+        syncs |= spec_syncs_postgres(&request->specs[i]);
+    const struct volume_list *list =
+        syncs ? connection_query(conn, WIRE_GET_VOLUMES,
+                                 &(struct get_volumes){.stack = request->deployment->stack},
+                                 WIRE_VOLUME_LIST, CONN_TIMEOUT_MS)
+              : NULL;
+
+    for (uint32_t i = 0; list && i < list->volumes_n; i++) {
+        const struct volume_info *v = &list->volumes[i];
+
+        if (v->sync && !v->sync->is_protected)
+            kith_progress("warning: the database in " BYTES_FMT " is unprotected: " BYTES_FMT,
+                          BYTES_ARG(v->name), BYTES_ARG(v->sync->reason));
+    }
+}
+
 static int sync_volume(void *conn, struct bytes volume, struct bytes digest)
 {
     return volume_sync(conn, volume, digest);
@@ -472,8 +494,10 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
                                                            .command = request.id,
                                                            .services = awaited,
                                                            .count = request.specs_n});
-    if (status == KITH_DONE)
-        print_urls(&k->conn, request.specs, request.specs_n);
+    if (status != KITH_DONE)
+        return status;
+    print_urls(&k->conn, request.specs, request.specs_n);
+    print_unprotected(&k->conn, &request);
     return status;
 }
 
