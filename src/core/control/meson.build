@@ -444,6 +444,7 @@ kith_control_sources = files(
     'storage/backup_list.c',
     'storage/backup_orders.c',
     'storage/backup_runs.c',
+    'storage/backup_takeover.c',
     'storage/blobs.c',
     'storage/copy_convert.c',
     'storage/copy_failover.c',

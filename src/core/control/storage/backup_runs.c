@@ -11,8 +11,8 @@
 #include "core/control/host/volume_mounts.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/stacks/serving.h"
-#include "core/control/stacks/start_order.h"
 #include "core/control/storage/backup_orders.h"
+#include "core/control/storage/backup_takeover.h"
 #include "core/control/storage/stored_rows.h"
 #include "core/state/cluster_time.h"
 #include "core/state/hash.h"
@@ -229,21 +229,16 @@ static void fail_run(struct slot_ctx *v, const char *why)
 
 static struct backup_order make_order(const struct slot_ctx *v, enum backup_task task)
 {
-    struct ulid partner = {0};
-    struct realm realm;
-    bool in_realm = replicas_find_realm(&v->c->catalog, v->service, &realm, v->mem);
-
-    if (in_realm)
-        (void)replicas_find_realm_partner(&v->c->catalog, &realm, &partner);
-    return (struct backup_order){.task = task,
-                                 .partner = partner,
-                                 .takeover_ms = in_realm ? (uint64_t)realm.row.activated_ms : 0,
+    struct backup_order order = {.task = task,
                                  .workspace = bytes_str(v->run->workspace),
                                  .slot = v->scope->slot_name,
                                  .parts = v->scope->parts,
                                  .parts_n = v->scope->parts_n,
                                  .request = v->status.request,
                                  .has_written = v->has_repository};
+
+    backup_takeover_set_realm(&order, &v->c->catalog, v->service, v->mem);
+    return order;
 }
 
 /* If `error` is set, the order is incomplete, and the run fails instead. */
@@ -356,24 +351,6 @@ static bool is_slot_wanted(const struct slot_ctx *v)
     return service_wants_slot(&v->c->catalog, v->service, &v->scope->slot);
 }
 
-/* The status of the other cluster's backups is not copied, so its last manifest tells. */
-static bool was_restored_before_takeover(const struct slot_ctx *v)
-{
-    struct realm realm;
-    uint32_t restored = 0;
-
-    if (!replicas_find_realm(&v->c->catalog, v->service, &realm, v->mem) ||
-        v->status.saved_ms >= realm.row.activated_ms)
-        return false;
-    struct replica_manifest manifest = replicas_read_data(v->t->state, realm.name, v->mem).manifest;
-
-    for (uint32_t k = 0; k < v->scope->parts_n; k++) {
-        for (uint32_t j = 0; j < manifest.restored_n; j++)
-            restored += ulid_equal(&v->scope->parts[k].id, &manifest.restored[j]);
-    }
-    return restored == v->scope->parts_n;
-}
-
 static void start_prepare(struct slot_ctx *v, enum backup_action action, bool force)
 {
     const struct backup_spec *backup = v->spec->backup;
@@ -384,7 +361,9 @@ static void start_prepare(struct slot_ctx *v, enum backup_action action, bool fo
         backup->pre_hook.argv_n && is_slot_wanted(v) ? find_healthy_instance(v) : NULL;
 
     order.may_create = v->is_first_slot && (force || !v->has_repository);
-    order.may_differ = force || v->status.restored || was_restored_before_takeover(v);
+    order.may_differ =
+        force || v->status.restored ||
+        backup_takeover_was_restored(&v->c->catalog, v->service, v->scope, &v->status, v->mem);
     order.adopt = action == BACKUP_ACTION_ADOPT;
     order.accept = force || action == BACKUP_ACTION_ACCEPT;
     order.pause_ms = backup->pause_ms;
@@ -518,16 +497,6 @@ static void on_uploaded(struct slot_ctx *v)
     verify_if_due(v);
 }
 
-/* The first backup after a takeover is urgent, because it closes the repository to the other cluster. */
-static bool follows_takeover(const struct slot_ctx *v)
-{
-    int64_t takeover_ms =
-        v->service->replicated ? start_order_takeover_ms(&v->c->catalog, v->service) : 0;
-
-    return v->status.saved_ms < takeover_ms && v->status.failed_ms < takeover_ms &&
-           takeover_ms <= v->now_ms;
-}
-
 static bool is_backup_due(const struct slot_ctx *v)
 {
     const struct backup_spec *backup = v->spec->backup;
@@ -536,7 +505,7 @@ static bool is_backup_due(const struct slot_ctx *v)
     if (!backup || v->scope->moving || v->c->leaving || v->c->halting ||
         (!v->is_first_slot && !v->has_repository) ||
         (v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms) &&
-         !follows_takeover(v)) ||
+         !backup_takeover_is_due(&v->c->catalog, v->service, &v->status, v->now_ms)) ||
         restore_holds_cover(v->t->state, v->spec, &v->scope->slot))
         return false;
     /* A host that has just restarted may not know yet that its data was replaced. */
