@@ -261,6 +261,18 @@ bool postgres_wal_update_mirror(struct postgres_wal *w)
                                                 : errno == ENOENT || fail_wal(w, "find pg_wal"));
 }
 
+bool postgres_wal_prune_mirror(const struct postgres_wal *w, uint64_t lsn)
+{
+    int pgdata = postgres_wal_open_pgdata(w->volume, w->layout.pgdata, w->mem);
+    int source = open(postgres_wal_path(w), DIRECTORY);
+    int mirror = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR);
+    uint64_t needed_lsn = pgdata >= 0 && source >= 0 ? find_needed_lsn(w, pgdata, source) : 0;
+    bool ok = mirror >= 0 && wal_mirror_prune(mirror, lsn < needed_lsn ? lsn : needed_lsn, w->mem);
+
+    return close_after(pgdata, close_after(source, close_after(mirror, ok))) ||
+           fail_wal(w, "delete old WAL");
+}
+
 static bool copy_ownership(int to, int from)
 {
     struct stat st;

@@ -63,6 +63,8 @@ bool postgres_wal_set_keeping(struct postgres_wal *w, bool keeps_wal);
 
 /* Brings the mirror up to date, and prunes it. */
 bool postgres_wal_update_mirror(struct postgres_wal *w);
+/* Deletes the mirror's segments before `lsn` that the server no longer needs. The WAL must be outside. */
+bool postgres_wal_prune_mirror(const struct postgres_wal *w, uint64_t lsn);
 
 enum postgres_copy {
     POSTGRES_COPY_BTRFS, /* a writable snapshot of the volume's directory */

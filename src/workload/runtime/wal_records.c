@@ -9,7 +9,7 @@ enum { PAGE_CONTINUES_RECORD = 0x1, INFO_SWITCH = 0x40, INFO_MASK = 0xf0 };
 
 #define CRC32C_POLYNOMIAL 0x82f63b78u /* reversed */
 
-static uint32_t update_checksum(uint32_t crc, const uint8_t *data, size_t size)
+uint32_t wal_records_update_checksum(uint32_t crc, const uint8_t *data, size_t size)
 {
     static uint32_t table[256];
 
@@ -42,8 +42,9 @@ static void expect_zeros(struct wal_records *r, const uint8_t *from, const uint8
 /* The checksum covers the body first, and then the header up to itself. */
 static bool finish_record(struct wal_records *r)
 {
-    bool is_valid = r->is_skipped || ~update_checksum(r->checksum, r->header, RECORD_CHECKSUM) ==
-                                         read_u32(r->header + RECORD_CHECKSUM);
+    bool is_valid =
+        r->is_skipped || ~wal_records_update_checksum(r->checksum, r->header, RECORD_CHECKSUM) ==
+                             read_u32(r->header + RECORD_CHECKSUM);
 
     if (is_valid && !r->is_skipped && !r->header[RECORD_MANAGER] &&
         (r->header[RECORD_INFO] & INFO_MASK) == INFO_SWITCH)
@@ -60,7 +61,7 @@ static size_t consume_bytes(struct wal_records *r, const uint8_t *data, size_t s
 
     for (; in_header < used && r->consumed + in_header < WAL_RECORD_HEADER_BYTES; in_header++)
         r->header[r->consumed + in_header] = data[in_header];
-    r->checksum = update_checksum(r->checksum, data + in_header, used - in_header);
+    r->checksum = wal_records_update_checksum(r->checksum, data + in_header, used - in_header);
     r->consumed += (uint32_t)used;
     return used;
 }

@@ -25,5 +25,7 @@ struct wal_records { /* set `lsn` to the start of a segment, and `segment_bytes`
 };
 
 void wal_records_add_page(struct wal_records *r, const uint8_t page[WAL_PAGE_BYTES]);
+/* Continues a record's CRC-32C, which starts at UINT32_MAX and is inverted at the end. */
+uint32_t wal_records_update_checksum(uint32_t crc, const uint8_t *data, size_t size);
 
 #endif
