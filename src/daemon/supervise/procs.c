@@ -20,6 +20,7 @@
 #include "workload/runtime/confine.h"
 #include "workload/runtime/container.h"
 #include "workload/runtime/lineage.h"
+#include "workload/runtime/postgres_wal.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/runsecrets.h"
@@ -242,6 +243,16 @@ static void update_log_source(struct procs *p, const struct effect_log_source *e
     arena_deinit(&mem);
 }
 
+/* The WAL that is kept beside a database's files shrinks with each backup, which must not pass for a deletion. */
+static const char *find_measured(const char *volume, bool is_directory, struct arena *mem)
+{
+    const char *path = pool_layout_follow(volume, mem);
+
+    return !is_directory && postgres_wal_has_layout(path, mem)
+               ? arena_printf(mem, "%s/" STORAGE_VOLUME_FILES, path)
+               : path;
+}
+
 /* Measures an instance's disk usage: its data directory, its container's writable layer, or both. The id may also be
  * a volume's. */
 static void measure_disk_usage(struct procs *p, const struct effect_measure_disk *e)
@@ -261,7 +272,7 @@ static void measure_disk_usage(struct procs *p, const struct effect_measure_disk
     if (e->scope != MEASURE_SCOPE_LAYER && i != NULL && rundir_read_intent(i->dir, &intent, &mem))
         *next = pool_layout_follow(arena_str(&mem, intent.data_dir), &mem);
     else if (e->scope != MEASURE_SCOPE_LAYER && volume && access(volume, F_OK) == 0)
-        *next = pool_layout_follow(volume, &mem);
+        *next = find_measured(volume, e->directory.len > 0, &mem);
     if (p->sizes[e->scope] == NULL)
         p->sizes[e->scope] = sizes_new(&p->set, p->pipe, p->kith_run);
     if (dirs[0] != NULL || e->scope != MEASURE_SCOPE_ROUTINE)
