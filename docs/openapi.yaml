@@ -312,6 +312,15 @@ paths:
                     verify_error: {type: string}
                     expiry_suspended: {type: boolean}
                     held: {type: boolean, description: The slot does not start before a restore.}
+                    windows:
+                      type: array
+                      description: The periods in which a PostgreSQL with data.sync can be restored to any time, oldest first.
+                      items:
+                        type: object
+                        properties:
+                          from: {type: string, format: date-time}
+                          until: {type: string, format: date-time}
+                    window_is_open: {type: boolean, description: The last window ends now.}
         default: {$ref: '#/components/responses/Error'}
   /backups/holds:
     post:
@@ -459,7 +468,7 @@ paths:
                 slot: {type: string, description: 'Default: all slots.'}
                 from: {type: string, description: The service whose backups are read.}
                 snapshot: {type: string}
-                at_ms: {type: integer, description: 'Use the newest backup up to this time, in milliseconds since 1970.'}
+                at_ms: {type: integer, description: 'Use the newest backup up to this time, in milliseconds since 1970. A PostgreSQL with data.sync is restored to exactly this time.'}
       responses:
         '202':
           description: The request was sent to the host with the data. GET /backups has the outcome, with this ID in `request`.
@@ -538,6 +547,10 @@ paths:
                       type: array
                       items: {type: string}
                     warning: {type: string, description: Set if the data had emptied or gone back in time.}
+                    replays_until:
+                      type: [string, 'null']
+                      format: date-time
+                      description: The repository has PostgreSQL's WAL from this snapshot to that time.
         default: {$ref: '#/components/responses/Error'}
   /batches:
     post:

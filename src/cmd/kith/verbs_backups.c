@@ -399,6 +399,8 @@ static const struct verb verbs[] = {
      "By default it takes the newest backup. The service runs while that is downloaded and verified. Then\n"
      "everything that uses the data stops, the data are replaced, and it starts again. The previous data\n"
      "stay on the host. With -p and --all, it restores every service of the stack that has backups.\n"
+     "--at takes the newest backup up to that time. A PostgreSQL with `data.sync` returns to exactly that\n"
+     "time, which must be in a window that `kith backups` shows.\n"
      "With --lost it restores only the data whose host is down or has lost them, and those that a\n"
      "failed restore has left waiting. Nothing starts on them before that.\n"
      "With --drill the service is left alone. The backup is restored into an isolated scratch container,\n"

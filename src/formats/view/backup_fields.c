@@ -1,6 +1,7 @@
 #include "formats/view/backup_fields.h"
 
 #include "core/wire/gen/backup.h"
+#include "formats/view/rfc3339.h"
 #include "lib/base/duration.h"
 
 static json_t *make_age(const void *item)
@@ -33,6 +34,45 @@ static json_t *make_outcome(const void *item)
                                         : json_string(backup_outcome_name(info->outcome));
 }
 
+/* In the form that --at takes. */
+static json_t *print_windows(const struct backup_info *info, uint32_t first, uint32_t end)
+{
+    struct buf text = {0};
+
+    for (uint32_t i = first; i < end; i++) {
+        buf_printf(&text, "%s%.19sZ to ", i > first ? ", " : "",
+                   rfc3339_text(info->windows[i].from_ms).s);
+        if (info->window_is_open && i + 1 == info->windows_n)
+            buf_str(&text, "now");
+        else
+            buf_printf(&text, "%.19sZ", rfc3339_text(info->windows[i].until_ms).s);
+    }
+    json_t *value = text.len ? json_string(buf_cstr(&text)) : json_null();
+
+    buf_deinit(&text);
+    return value;
+}
+
+static json_t *make_window(const void *item)
+{
+    const struct backup_info *info = item;
+
+    return print_windows(info, info->windows_n ? info->windows_n - 1 : 0, info->windows_n);
+}
+
+static json_t *make_earlier_windows(const void *item)
+{
+    const struct backup_info *info = item;
+
+    return print_windows(info, 0, info->windows_n ? info->windows_n - 1 : 0);
+}
+
+static const struct column window_items[] = {
+    {.name = "from", .field = "from_ms", .as = COLUMN_TIME},
+    {.name = "until", .field = "until_ms", .as = COLUMN_TIME},
+};
+static COLUMNS(window, restore_window);
+
 static const struct column backup_items[] = {
     {.name = "service", .title = "SERVICE", .field = "service"},
     {.name = "slot", .title = "SLOT", .field = "slot"},
@@ -43,6 +83,14 @@ static const struct column backup_items[] = {
     {.name = "saved", .title = "SAVED", .field = "saved_ms", .as = COLUMN_TIME, .wide = true},
     {.name = "next", .title = "NEXT", .field = "next_ms", .as = COLUMN_TIME, .wide = true},
     {.name = "snapshot", .title = "SNAPSHOT", .field = "snapshot"},
+    {.title = "WINDOW", .as = COLUMN_COMPUTED, .make = make_window, .optional = true},
+    {.title = "EARLIER WINDOWS",
+     .as = COLUMN_COMPUTED,
+     .make = make_earlier_windows,
+     .wide = true,
+     .optional = true},
+    {.name = "windows", .field = "windows", .as = COLUMN_ROWS, .rows = &window_columns},
+    {.name = "window_is_open", .field = "window_is_open"},
     {.name = "paused_ms", .title = "PAUSED MS", .field = "paused_ms", .wide = true},
     {.name = "parts", .title = "PARTS", .field = "parts", .wide = true},
     {.name = "repository", .title = "REPOSITORY", .field = "repository"},
@@ -79,6 +127,11 @@ static const struct column snapshot_items[] = {
     {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
     {.name = "slot", .title = "SLOT", .field = "slot"},
     {.name = "parts", .title = "PARTS", .field = "parts"},
+    {.name = "replays_until",
+     .title = "REPLAYS UNTIL",
+     .field = "replays_until_ms",
+     .as = COLUMN_TIME,
+     .optional = true},
     {.name = "warning", .title = "WARNING", .as = COLUMN_COMPUTED, .make = make_warning},
 };
 COLUMNS(snapshot, snapshot_info);

@@ -181,6 +181,16 @@ bool backup_history_plan(struct backup_job *job, const struct restic_snapshots *
            backup_job_fail(job, "cannot write into %s: %s", job->workspace, strerror(errno));
 }
 
+/* A backup may have far more WAL than data, and the next one none. */
+static uint64_t measure_wal(struct backup_job *job, const char *directory, struct bytes part)
+{
+    const char *pgdata = arena_str(&job->mem, job->result.wal.mark.pgdata);
+
+    if (!bytes_equal(part, bytes_of(pgdata, strcspn(pgdata, "/"))))
+        return 0;
+    return disk_measure_tree(arena_printf(&job->mem, "%s/%s/pg_wal", directory, pgdata)).apparent;
+}
+
 const char *backup_history_make_labels(struct backup_job *job, const char *directory)
 {
     const struct backup_plan *plan = &job->order.plan;
@@ -193,11 +203,13 @@ const char *backup_history_make_labels(struct backup_job *job, const char *direc
         struct tree_size size = disk_measure_tree(arena_printf(
             &job->mem, "%s/" BYTES_FMT, directory, BYTES_ARG(job->order.parts[i].name)));
         uint64_t before = i < plan->previous_bytes_n ? plan->previous_bytes[i] : 0;
+        uint64_t bytes = size.apparent - measure_wal(job, directory, job->order.parts[i].name);
+        uint64_t comparable = plan->wal_parent.time_ms ? bytes : size.apparent;
 
         if (!suspension->snapshot.len &&
-            (emptied_between(before, size.apparent) || (before && !size.apparent)))
+            (emptied_between(before, comparable) || (before && !comparable)))
             suspension->snapshot = plan->previous;
-        buf_printf(&labels, "%s:%" PRIu64 ",", size_label(job, i), size.apparent);
+        buf_printf(&labels, "%s:%" PRIu64 ",", size_label(job, i), bytes);
         allocated += size.allocated;
     }
     buf_printf(&labels, "cluster:%s,serial:%" PRIu64 ",allocated:%" PRIu64,

@@ -10,6 +10,7 @@
  *             serial                            that of the last backup from this disk (backup_history.h)
  *             latest                            the latest date in the repository before this backup (expiry.h)
  *             restore/PART/                     a snapshot that is about to replace the data
+ *             wal/                              PostgreSQL's WAL during a restore (wal_replay.h)
  *         cache/                                restic's
  *         replaced/REQUEST.SLOT/PART/           the data that a restore has replaced (retained_scan.h)
  *
@@ -25,6 +26,7 @@
 #define BACKUP_SERIAL   "serial"
 #define BACKUP_LATEST   "latest"
 #define BACKUP_RESTORE  "restore"
+#define BACKUP_WAL      "wal"
 
 /* `order` is kithd's request. It is about one slot (a replica position of a service), and lists the parts of the
  * backup: the slot's data directory and volumes. */

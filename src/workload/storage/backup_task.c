@@ -4,6 +4,7 @@
 #include "workload/runtime/data_disk.h"
 #include "workload/runtime/lineage.h"
 #include "workload/storage/backup_snapshot.h"
+#include "workload/storage/live_wal.h"
 #include "workload/storage/pool_clone.h"
 #include "workload/storage/pool_snapshots.h"
 #include "workload/storage/pool_tasks.h"
@@ -135,7 +136,8 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
         [BACKUP_TASK_REPLACE] = replace_parts,
         [BACKUP_TASK_SECRETS] = restoring_read_secrets,
         [BACKUP_TASK_VERIFY] = repository_tasks_verify,
-        [BACKUP_TASK_REKEY] = repository_tasks_rekey};
+        [BACKUP_TASK_REKEY] = repository_tasks_rekey,
+        [BACKUP_TASK_WATCH] = live_wal_watch};
     bool is_probe = job->order.task == BACKUP_TASK_POOL && job->order.pool.task == POOL_TASK_PROBE;
 
     if (!is_probe && data_disk_hides_data(arena_printf(&job->mem, "%s/data", job->data), &job->why))
@@ -150,7 +152,8 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
                                                          : pool_clone_run(job);
     if (job->order.task == BACKUP_TASK_INVENTORY)
         return retained_tasks_run(job, out);
-    if (!validate_parts(job) || !verify_parts(job) || !open_workspace(job))
+    if (!validate_parts(job) || !verify_parts(job) ||
+        (job->order.task != BACKUP_TASK_WATCH && !open_workspace(job)))
         return false;
     if (job->order.task == BACKUP_TASK_LIST)
         return restoring_list(job, out);

@@ -61,22 +61,24 @@ static bool run_removal(struct restic *r, const char *const *argv)
 static bool forget_snapshots(struct restic *r, const struct backup_retention *keep)
 {
     struct arena *mem = &r->job->mem;
+    uint32_t needed = r->job->order.plan.wal_kept ? r->job->order.plan.wal_kept : 1;
     uint64_t later;
 
     if (!count_later(&later, r))
         return false;
-    const char *argv[] = {"forget",
-                          "--quiet",
-                          "--group-by=host",
-                          arena_printf(mem, "--host=%s", restic_host(r->job)),
-                          arena_printf(mem, "--host=%s", RESTIC_SECRETS),
-                          format_rule("last", keep->last ? keep->last : 1, later, mem),
-                          format_rule("hourly", keep->hourly, later, mem),
-                          format_rule("daily", keep->daily, later, mem),
-                          format_rule("weekly", keep->weekly, later, mem),
-                          format_rule("monthly", keep->monthly, later, mem),
-                          format_rule("yearly", keep->yearly, later, mem),
-                          NULL};
+    const char *argv[] = {
+        "forget",
+        "--quiet",
+        "--group-by=host",
+        arena_printf(mem, "--host=%s", restic_host(r->job)),
+        arena_printf(mem, "--host=%s", RESTIC_SECRETS),
+        format_rule("last", keep->last > needed ? keep->last : needed, later, mem),
+        format_rule("hourly", keep->hourly, later, mem),
+        format_rule("daily", keep->daily, later, mem),
+        format_rule("weekly", keep->weekly, later, mem),
+        format_rule("monthly", keep->monthly, later, mem),
+        format_rule("yearly", keep->yearly, later, mem),
+        NULL};
 
     return run_removal(r, argv);
 }

@@ -5,6 +5,8 @@
  *
  * restic keeps the snapshots with the latest dates. If some are dated after the new one, either their clock was ahead
  * or this one is behind. A host cannot always tell which, so they stay, and do not count against the policy.
+ *
+ * The backups in a database's window stay too, because each has WAL that no other has (wal_chain.h).
  */
 #include "workload/storage/restic.h"
 

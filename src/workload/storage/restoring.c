@@ -11,6 +11,9 @@
 #include "workload/storage/restic.h"
 #include "workload/storage/secrets_file.h"
 #include "workload/storage/sparse_files.h"
+#include "workload/storage/wal_chain.h"
+#include "workload/storage/wal_replay.h"
+#include "workload/storage/wal_saving.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -228,6 +231,12 @@ static bool download_snapshot(struct restic *r, const struct restic_snapshot *s,
             return backup_job_fail(job, "the snapshot has no directory " BYTES_FMT,
                                    BYTES_ARG(job->order.parts[i].name));
     }
+    return true;
+}
+
+static bool complete_download(struct backup_job *job, const struct restore_paths *paths)
+{
+    const char *target = paths->download;
     int made = backup_job_sync(job, target) ? file_make_directory(paths->previous, 0700) : 1;
 
     if (made < 0)
@@ -236,6 +245,30 @@ static bool download_snapshot(struct restic *r, const struct restic_snapshot *s,
 }
 
 /* Removes the local copy, whose data is about to be replaced, because the snapshot may need the space. */
+static bool fetch_snapshot(struct restic *r, const struct restic_snapshot *s,
+                           const struct restore_paths *paths)
+{
+    struct backup_job *job = r->job;
+
+    job->result.snapshot = bytes_of(s->id, strnlen(s->id, RESTIC_SHORT_ID));
+    job->result.time_ms = s->time_ms;
+    return check_parts_match(job, s) && local_copy_remove(job) &&
+           backup_snapshot_delete(job, job->order.workspace) &&
+           backup_job_remove(job, paths->download) && download_snapshot(r, s, paths);
+}
+
+static bool fetch_and_replay(struct restic *r, const struct restic_snapshots *all,
+                             const struct restore_paths *paths)
+{
+    struct backup_job *job = r->job;
+    struct wal_replay replay;
+    bool ok = wal_replay_prepare(&replay, r, all) && fetch_snapshot(r, replay.base, paths) &&
+              reserve_space(job, paths, wal_replay_estimate_bytes(&replay)) &&
+              wal_replay_run(&replay, job, paths->download);
+
+    return backup_job_remove(job, backup_job_path(job, BACKUP_WAL)) && ok;
+}
+
 bool restoring_fetch(struct backup_job *job)
 {
     struct restore_paths paths;
@@ -243,15 +276,16 @@ bool restoring_fetch(struct backup_job *job)
     struct restic_snapshots all;
     struct restic r;
 
-    if (!find_paths(&paths, job) || !list_repository(&r, &all, job) ||
-        !(s = choose_snapshot(job, &all)) || !check_parts_match(job, s) ||
-        !local_copy_remove(job) || !backup_snapshot_delete(job, job->order.workspace) ||
-        !backup_job_remove(job, paths.download))
+    if (!find_paths(&paths, job) || !list_repository(&r, &all, job))
         return false;
-    job->result.snapshot = bytes_of(s->id, strnlen(s->id, RESTIC_SHORT_ID));
-    job->result.time_ms = s->time_ms;
-    if (download_snapshot(&r, s, &paths))
+    bool ok = wal_replay_is_ordered(job)
+                  ? fetch_and_replay(&r, &all, &paths)
+                  : (s = choose_snapshot(job, &all)) && fetch_snapshot(&r, s, &paths);
+
+    if (ok && complete_download(job, &paths)) {
+        wal_saving_save_tail(&r, &all);
         return true;
+    }
     (void)backup_job_remove(job, paths.download);
     return false;
 }
@@ -347,8 +381,10 @@ bool restoring_replace(struct backup_job *job)
 
 /* ---- list and secrets ---- */
 
-static struct snapshot_info describe_snapshot(const struct restic_snapshot *s, struct arena *mem)
+static struct snapshot_info describe_snapshot(const struct restic_snapshot *s,
+                                              const struct wal_chain *chain, struct arena *mem)
 {
+    const struct wal_link *link = wal_chain_find_link(chain, s);
     struct bytes *parts = arena_array(mem, s->parts_n, sizeof(*parts));
 
     for (uint32_t i = 0; i < s->parts_n; i++)
@@ -360,7 +396,8 @@ static struct snapshot_info describe_snapshot(const struct restic_snapshot *s, s
                                    SNAPSHOT_INFO_SLOT_MAX),
         .parts = parts,
         .parts_n = s->parts_n,
-        .suspension = backup_history_read_suspension(s, mem)};
+        .suspension = backup_history_read_suspension(s, mem),
+        .replays_until_ms = link ? wal_chain_find_reach(chain, link) : 0};
 }
 
 bool restoring_list(struct backup_job *job, struct buf *out)
@@ -375,13 +412,15 @@ bool restoring_list(struct backup_job *job, struct buf *out)
     struct snapshot_info *infos =
         arena_array(&job->mem, all.count + all.unreadable_n, sizeof(*infos));
     struct snapshot_list list = {.snapshots = infos};
+    struct wal_chain chain =
+        wal_chain_read(&all, /* slot= */ bytes_str("0"), &job->mem); /* it has the volumes */
 
     for (size_t i = 0; i < all.unreadable_n; i++) /* these have no slot and no time */
         infos[list.snapshots_n++].id =
             wire_text_sanitize(&job->mem, bytes_str(all.unreadable[i]), RESTIC_SHORT_ID);
     for (size_t i = 0; i < all.count; i++) {
         if (is_data_snapshot(&all.items[i]))
-            infos[list.snapshots_n++] = describe_snapshot(&all.items[i], &job->mem);
+            infos[list.snapshots_n++] = describe_snapshot(&all.items[i], &chain, &job->mem);
     }
     snapshot_list_encode(out, &list);
     return true;

@@ -4,7 +4,7 @@
 #include "workload/storage/backup_job.h"
 
 /* Downloads a snapshot next to the current data. Its parts (the data directory and the volumes) must be exactly the
- * service's, so that no restore is partial. */
+ * service's, so that no restore is partial. A database's WAL is replayed too, if the order asks (wal_replay.h). */
 bool restoring_fetch(struct backup_job *job);
 /* Replaces the data with the download. On failure, tries to move the previous data back. */
 bool restoring_replace(struct backup_job *job);

@@ -12,6 +12,7 @@
 #include "workload/storage/pool_wal.h"
 #include "workload/storage/restic.h"
 #include "workload/storage/secrets_file.h"
+#include "workload/storage/wal_saving.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -104,9 +105,11 @@ bool saving_prepare(struct backup_job *job)
         !open_or_create(&r, &all) || !backup_history_plan(job, &all) || !expiry_prepare(job, &all))
         return false;
     if (!backup_job_remove(job, backup_job_path(job, BACKUP_RESTORE)) ||
+        !backup_job_remove(job, backup_job_path(job, BACKUP_WAL)) ||
         (job->order.instances_n && !run_before_hook(job)))
         return false;
     job->result.plan.from_pool = backup_snapshot_is_possible(job);
+    wal_saving_plan(job, &all);
     if (job->result.plan.from_pool)
         return local_copy_remove(job) && backup_snapshot_take(job);
     kith_time began_us = clock_now_us();
@@ -161,10 +164,11 @@ static const char *format_time_flag(struct backup_job *job)
 static bool save_data(struct restic *r)
 {
     struct backup_job *job = r->job;
-    const char **argv = arena_array(&job->mem, 8 + 2 * job->order.parts_n, sizeof(*argv));
+    const char **argv = arena_array(&job->mem, 9 + 2 * job->order.parts_n, sizeof(*argv));
     struct subprocess call = {.argv = argv,
                               .cwd = job->order.plan.from_pool ? backup_snapshot_parts_path(job)
                                                                : backup_job_path(job, BACKUP_COPY)};
+    const char *wal_labels = wal_saving_describe(job, call.cwd);
     size_t n = 0;
 
     argv[n++] = "backup";
@@ -181,6 +185,8 @@ static bool save_data(struct restic *r)
         argv[n++] = arena_printf(&job->mem, "--tag=" BYTES_FMT "=%s", BYTES_ARG(part->name),
                                  ulid_text(&part->id).s);
     }
+    if (wal_labels)
+        argv[n++] = arena_printf(&job->mem, "--tag=%s", wal_labels);
     argv[n++] = arena_printf(&job->mem, "--tag=%s", backup_history_make_labels(job, call.cwd));
     argv[n] = ".";
     return restic_run(r, &call) && read_snapshot_id(job, call.output);
@@ -220,5 +226,6 @@ bool saving_upload(struct backup_job *job)
                                bytes_str(arena_printf(&job->mem, "old backups were not removed: %s",
                                                       buf_cstr(&job->why))),
                                BACKUP_RESULT_TEXT_MAX);
+    wal_saving_finish(&r);
     return true;
 }

@@ -117,6 +117,15 @@ bool backup_has_failed(const struct backup_status_row *status)
     return status->failures && !(status->restored && ulid_is_zero(&status->failed_version));
 }
 
+static int64_t interval_ms(const struct backup_spec *backup, const struct backup_status_row *status)
+{
+    if (status->wal.state != WAL_STATE_BROKEN && status->wal.state != WAL_STATE_FILLING)
+        return backup->interval_ms;
+    if (status->restored)
+        return 0;
+    return backup->interval_ms < BACKUP_EARLY_MS ? backup->interval_ms : BACKUP_EARLY_MS;
+}
+
 int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup,
                        const struct backup_status_row *status, int64_t now_ms)
 {
@@ -128,7 +137,8 @@ int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup
         return ulid_equal(&status->failed_version, &s->row.spec)
                    ? last_ms + retry_ms(backup, status->failures)
                    : now_ms;
-    return backup_is_new_repository(s, backup, status) ? now_ms : last_ms + backup->interval_ms;
+    return backup_is_new_repository(s, backup, status) ? now_ms
+                                                       : last_ms + interval_ms(backup, status);
 }
 
 uint64_t backup_age_ms(const struct service *s, const struct backup_status_row *status,

@@ -19,6 +19,8 @@
 #define BACKUP_REQUEST_TTL_MS (60 * 1000) /* a request expires after this time */
 /* A restore is cancelled if its host cannot reach the client's host for this long before the download completes. */
 #define BACKUP_CLIENT_TIMEOUT (10 * KITH_SEC)
+/* The interval of backups while a database's WAL has a gap, or nears its limit. */
+#define BACKUP_EARLY_MS (20 * 1000)
 /* Added to two backup intervals before a backup counts as overdue. */
 #define BACKUP_GRACE_MS (5 * 60 * 1000)
 

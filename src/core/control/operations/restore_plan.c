@@ -124,6 +124,21 @@ static bool needs_new_storage(struct operation *op, const struct backup_info *in
     return !v || !ulid_is_zero(&v->set);
 }
 
+/* Its host would refuse too, but only after the slots before it are restored. */
+static void check_window(struct operation *op, const struct backup_info *info)
+{
+    int64_t at_ms = op->row.at_ms - op->row.at_ms % 1000;
+    bool is_covered = !at_ms || op->row.from.len || !info->windows_n;
+
+    for (uint32_t k = 0; k < info->windows_n; k++)
+        is_covered |= info->windows[k].from_ms <= at_ms && at_ms <= info->windows[k].until_ms;
+    if (!is_covered)
+        operation_fail(op,
+                       "that time is outside the window of " BYTES_FMT
+                       ", so nothing was changed: `kith backups -o wide` shows it",
+                       BYTES_ARG(info->service));
+}
+
 static bool select_in_place(struct operation *op, const struct backup_info *info)
 {
     if (info->held || needs_new_storage(op, info))
@@ -155,6 +170,8 @@ void restore_plan_select(struct operation *op)
 
         if (is_recovery && info->lost_volume.len)
             check_replaceable(op, all, info->lost_volume);
+        if (!is_recovery || restore_plan_is_lost(info))
+            check_window(op, info);
         if (is_recovery ? restore_plan_is_lost(info) : select_in_place(op, info))
             slots[op->row.slots_n++] =
                 (struct slot_restore){.service = info->service,

@@ -12,6 +12,7 @@
 #include "core/control/secrets/sealing.h"
 #include "core/control/storage/backup_list.h"
 #include "core/control/storage/backup_orders.h"
+#include "core/control/storage/timed_restore.h"
 #include "core/wire/frame.h"
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
@@ -160,6 +161,29 @@ static void confirm_request(struct request_ctx *req, const struct service *s,
     buf_deinit(&out);
 }
 
+/* Only the host of a clone's source can save the WAL since its last backup. */
+static bool request_awaited_backup(struct request_ctx *req,
+                                   const struct backup_request_row *restore)
+{
+    const struct service *source = catalog_get(&req->c->catalog, &restore->awaited);
+    const struct slot first = slot_ordinal(0);
+    struct backup_request_row other;
+
+    if (!source)
+        return true;
+    struct backup_status_row status =
+        backup_status_of(req->t->state, &source->id, &first, &req->mem);
+
+    if (backup_find_request(&other, req->t, &source->id, &first, &status, &req->mem) &&
+        !ulid_equal(&other.id, &restore->id))
+        return REFUSE(req, NOT_READY, "another request for " BYTES_FMT " is under way",
+                      BYTES_ARG(source->row.name));
+    return put_request(req, source, &first,
+                       &(struct backup_request_row){.id = restore->id,
+                                                    .until_ms = restore->until_ms,
+                                                    .node = restore->node});
+}
+
 /* Checks all selected slots before it writes a request row for any of them. */
 static bool submit_requests(struct request_ctx *req, const struct service *s, struct bytes slot,
                             struct backup_request_row request)
@@ -185,6 +209,8 @@ static bool submit_requests(struct request_ctx *req, const struct service *s, st
         if (!check_slot_ready(req, s, &all[k], &request.id))
             return false;
     }
+    if (!request_awaited_backup(req, &request))
+        return false;
     for (uint32_t k = first; k < n; k++) {
         if (!put_request(req, s, &all[k].slot, &request))
             return false;
@@ -301,6 +327,21 @@ static bool check_no_shared_volume(struct request_ctx *req, const struct service
     return true;
 }
 
+/* A drill or a clone need not have the key itself. */
+static void plan_replay(struct request_ctx *req, const struct service *s, struct bytes from,
+                        struct backup_request_row *request)
+{
+    const struct catalog *c = &req->c->catalog;
+    const struct service *owner = from.len ? catalog_find_current(c, from) : NULL;
+    const struct service_spec *spec = serving_spec(c, s);
+
+    request->replays = request->at_ms && spec && spec->container.image.len &&
+                       spec_syncs_postgres(owner ? serving_spec(c, owner) : spec);
+    if (request->replays && owner != s &&
+        timed_restore_needs_backup(c, owner, request->at_ms, &req->mem))
+        request->awaited = owner->id;
+}
+
 static bool handle_restore(struct request_ctx *req, const struct restore_backup *r)
 {
     struct backup_request_row request = {
@@ -309,8 +350,11 @@ static bool handle_restore(struct request_ctx *req, const struct restore_backup 
 
     if (r->snapshot.len && r->at_ms)
         return REFUSE(req, REJECTED, "give a snapshot or a time, not both");
-    return find_service(req, r->service, &s) && find_source(req, s, r->from, &request.source) &&
-           check_no_shared_volume(req, s, r->from) && submit_requests(req, s, r->slot, request);
+    if (!find_service(req, r->service, &s) || !find_source(req, s, r->from, &request.source) ||
+        !check_no_shared_volume(req, s, r->from))
+        return false;
+    plan_replay(req, s, r->from, &request);
+    return submit_requests(req, s, r->slot, request);
 }
 
 /* ---- reading a repository ---- */

@@ -11,6 +11,7 @@
 #include "core/control/common/reply.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/storage/timed_restore.h"
 #include "core/wire/text.h"
 
 #include <stdlib.h>
@@ -89,6 +90,8 @@ static struct bytes message_of(struct listing *l, const struct service *s,
     if (status->saved_ms && backup_is_new_repository(s, spec->backup, status))
         text =
             "the last backup is at the former target, or under the former name, which --from reads";
+    else if (timed_restore_explain(spec, status))
+        text = timed_restore_explain(spec, status);
     else if (service_data_next(spec, service_data_kinds(DATA_OPERATION_BACKUP, DATA_OMITTED),
                                &omitted))
         text = service_data_explain(&omitted, DATA_OPERATION_BACKUP, &l->mem);
@@ -242,6 +245,8 @@ static void add_service(struct listing *l, const struct service *s)
 
         info = describe_backup(l, s, &scopes[k], &status);
         info.settling = info.held && is_settling(&l->c->catalog, s, &scopes[k]);
+        timed_restore_list_windows(&info, &l->c->catalog, s, &status, l->t->wall_us / KITH_MS,
+                                   &l->mem);
         buf_append(&l->items, &info, sizeof(info));
     }
     add_held_without_host(l, s, scopes, n);

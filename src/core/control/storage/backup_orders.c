@@ -7,6 +7,12 @@
 #include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
 
+static void wipe_value(struct bytes value)
+{
+    if (value.len)
+        keys_wipe((void *)(uintptr_t)value.data, value.len);
+}
+
 static const char *open_secret(struct bytes *ret, const struct context *c, const struct turn *t,
                                struct bytes name, struct arena *mem)
 {
@@ -102,6 +108,26 @@ const char *backup_order_add_secrets(struct backup_order *order, const struct co
     return why;
 }
 
+/* The host may have the image, even if the login was removed. */
+const char *backup_order_encode_intent(struct bytes *ret, const struct context *c,
+                                       const struct turn *t, struct run_intent *intent,
+                                       struct arena *mem)
+{
+    struct buf encoded = {0};
+
+    if (intent->container.login.len)
+        (void)sealing_open(&intent->login, c, t->state, intent->container.login, mem);
+    run_intent_encode(&encoded, intent);
+    bool fits = encoded.len <= POSTGRES_BACKUP_REPLAY_MAX;
+
+    if (fits)
+        *ret = arena_bytes(mem, buf_bytes(&encoded));
+    wipe_value(intent->login);
+    wipe_value(buf_bytes(&encoded));
+    buf_deinit(&encoded);
+    return fits ? NULL : "the service has too many mounts for a replay";
+}
+
 void backup_order_send(struct turn *t, const struct backup_order *order, uint64_t number)
 {
     struct buf encoded = {0};
@@ -123,17 +149,13 @@ void backup_order_cancel(struct turn *t, struct bytes workspace)
                                          .data_backup.workspace = workspace});
 }
 
-static void wipe_value(struct bytes value)
-{
-    if (value.len)
-        keys_wipe((void *)(uintptr_t)value.data, value.len);
-}
-
 void backup_order_wipe(const struct backup_order *order)
 {
     wipe_value(order->password);
     wipe_value(order->next_password);
     wipe_value(order->credentials);
+    if (order->postgres)
+        wipe_value(order->postgres->replay);
     for (uint32_t k = 0; k < order->secrets_n; k++)
         wipe_value(order->secrets[k].value);
 }

@@ -7,6 +7,7 @@
  * A workspace is the name of a task's working directory.
  */
 #include "core/control/common/context.h"
+#include "core/wire/gen/run.h"
 
 /* Fills in the repository, its password and its credentials, in `mem`. Returns an error message if a secret cannot
  * be decrypted, otherwise NULL. */
@@ -17,6 +18,10 @@ const char *backup_order_set_source(struct backup_order *order, const struct con
 const char *backup_order_add_secrets(struct backup_order *order, const struct context *c,
                                      const struct turn *t, const struct service_spec *spec,
                                      struct arena *mem);
+/* Likewise. Adds the registry login to the intent, and encodes that for the order's `postgres.replay`. */
+const char *backup_order_encode_intent(struct bytes *ret, const struct context *c,
+                                       const struct turn *t, struct run_intent *intent,
+                                       struct arena *mem);
 
 /* For `password_checksum`. Returns 0 if the secret cannot be decrypted. */
 uint32_t backup_password_checksum(const struct context *c, const struct turn *t,

@@ -14,12 +14,12 @@
 #include "core/control/storage/backup_orders.h"
 #include "core/control/storage/backup_takeover.h"
 #include "core/control/storage/stored_rows.h"
+#include "core/control/storage/timed_restore.h"
 #include "core/state/cluster_time.h"
 #include "core/state/hash.h"
 #include "core/state/journal.h"
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
-#include "lib/calendar/civil.h"
 
 #include <string.h>
 
@@ -36,7 +36,8 @@ enum step {
     STEP_VERIFY,
     STEP_REKEY,
     STEP_FETCH,
-    STEP_FETCHED, /* waits until every instance that uses the data has stopped */
+    STEP_AWAIT_SOURCE, /* before STEP_FETCH: a clone waits for a backup of its source */
+    STEP_FETCHED,      /* waits until every instance that uses the data has stopped */
     STEP_REPLACE,
 };
 
@@ -49,7 +50,7 @@ struct backup_run {
     enum step step;
     uint64_t task_id;         /* identifies the running task; 0 if none */
     struct buf error, result; /* error and result of the last task */
-    struct buf prepared;      /* the result of STEP_PREPARE */
+    struct buf prepared;      /* the result of STEP_PREPARE, or the request of STEP_AWAIT_SOURCE */
     struct buf status;        /* the row that this host wrote last */
     kith_time began_us;
     uint64_t inputs_hash; /* hash_inputs() at the start; 0 if resumed after a daemon restart */
@@ -94,6 +95,7 @@ void backup_runs_deinit(struct backup_runs *runs)
 {
     while (runs->first)
         free_run(&runs->first);
+    wal_watch_deinit(&runs->watches);
 }
 
 /* ---- the host's data lock, which keeps instances off data that is captured or replaced ---- */
@@ -237,6 +239,7 @@ static struct backup_order make_order(const struct slot_ctx *v, enum backup_task
                                  .request = v->status.request,
                                  .has_written = v->has_repository};
 
+    order.postgres = timed_restore_describe(&v->c->catalog, v->service, &v->status, v->mem);
     backup_takeover_set_realm(&order, &v->c->catalog, v->service, v->mem);
     return order;
 }
@@ -490,6 +493,7 @@ static void on_uploaded(struct slot_ctx *v)
     status->failures = 0;
     status->message = result.text;
     status->restored = false;
+    status->wal = result.wal;
     finish_run(v, BACKUP_OUTCOME_SUCCEEDED,
                arena_printf(v->mem, "saved as snapshot " BYTES_FMT "%s" BYTES_FMT,
                             BYTES_ARG(result.snapshot), result.text.len ? "; " : "",
@@ -528,12 +532,33 @@ static void start_fetch(struct slot_ctx *v, const struct backup_request_row *req
     struct backup_order order = make_order(v, BACKUP_TASK_FETCH);
     const char *error = backup_order_set_source(&order, v->c, v->t, &request->source, v->mem);
 
+    if (!error)
+        error = timed_restore_complete_fetch(&order, v->c, v->t, v->service, request, v->mem);
     order.snapshot = request->snapshot;
     order.at_ms = request->at_ms;
-    begin_run(v, STEP_FETCH, BACKUP_ACTIVITY_FETCHING);
+    send_order(v, STEP_FETCH, &order, error);
+}
+
+static void fetch_unless_waiting(struct slot_ctx *v)
+{
+    struct backup_request_row request;
+    struct wire_error err;
+
+    if (backup_request_row_decode(&request, buf_bytes(&v->run->prepared), v->mem, &err) != 0)
+        fail_run(v, "its request is invalid");
+    else if (!timed_restore_must_wait(&v->c->catalog, v->t, &request, v->mem))
+        start_fetch(v, &request);
+}
+
+static void start_restore(struct slot_ctx *v, const struct backup_request_row *request)
+{
+    begin_run(v, STEP_AWAIT_SOURCE, BACKUP_ACTIVITY_FETCHING);
     v->run->requester = request->node;
     v->run->requester_seen_us = v->t->now_us;
-    send_order(v, STEP_FETCH, &order, error);
+    buf_reset(&v->run->error);
+    buf_reset(&v->run->prepared);
+    backup_request_row_encode(&v->run->prepared, request);
+    fetch_unless_waiting(v);
 }
 
 /* Cancels the restore if the requesting host is unreachable for too long. The operator has then seen the restore
@@ -558,10 +583,13 @@ static void on_fetched(struct slot_ctx *v)
     struct backup_result result = decode_result(v, &v->run->result);
     struct buf text = {0};
 
-    buf_printf(&text, "restored snapshot " BYTES_FMT " of ", BYTES_ARG(result.snapshot));
-    civil_print(&text, result.time_ms);
+    timed_restore_print_result(&text, &result);
     v->status.result = make_status_text(v, buf_cstr(&text));
     buf_deinit(&text);
+    if (result.wal.windows_n) {
+        v->status.wal.windows = result.wal.windows;
+        v->status.wal.windows_n = result.wal.windows_n;
+    }
     v->run->step = STEP_FETCHED;
     if (!write_status(v, BACKUP_ACTIVITY_REPLACING))
         fail_run(v, "this host cannot write to the registry; the data are unchanged");
@@ -619,6 +647,8 @@ static void on_replaced(struct slot_ctx *v)
     bind_restored_directory(v);
     add_journal_entry(v, "restored", what);
     v->status.restored = true;
+    if (v->status.wal.state != WAL_STATE_UNKNOWN)
+        v->status.wal.state = WAL_STATE_BROKEN;
     v->status.failed_version = (struct ulid){0}; /* a backup that was refused is due again */
     if (v->status.failures)
         v->status.message = bytes_str("the data were restored; a new backup follows");
@@ -642,30 +672,16 @@ static void resume_after_restart(struct slot_ctx *v)
     }
 }
 
-/* Clears the marks that volume_home.h has set. The size goes too, or the next measurement could set them again. */
-static void accept_emptied_volumes(const struct slot_ctx *v)
-{
-    for (uint32_t k = 0; k < v->scope->parts_n; k++) {
-        struct bytes id = ulid_bytes(&v->scope->parts[k].id);
-        struct stored_row row;
-
-        if (!stored_rows_read(v->t, &v->c->self, id, &row))
-            continue;
-        row.bytes = row.emptied_from_bytes = 0;
-        stored_rows_write(v->c, v->t, id, &row);
-    }
-}
-
 static void start_request(struct slot_ctx *v, const struct backup_request_row *request)
 {
     v->status.request = request->id;
     v->status.outcome = BACKUP_OUTCOME_PENDING;
     v->status.result = (struct bytes){0};
     v->status.interrupted = false;
-    if (request->action == BACKUP_ACTION_ACCEPT)
-        accept_emptied_volumes(v);
+    for (uint32_t k = 0; request->action == BACKUP_ACTION_ACCEPT && k < v->scope->parts_n; k++)
+        stored_rows_accept_emptied(v->c, v->t, ulid_bytes(&v->scope->parts[k].id));
     if (request->restore)
-        start_fetch(v, request);
+        start_restore(v, request);
     else if (!v->spec->backup)
         finish_run(v, BACKUP_OUTCOME_SUCCEEDED, "the present data are accepted");
     else if (request->action == BACKUP_ACTION_VERIFY)
@@ -732,6 +748,8 @@ static void advance_run(struct slot_ctx *v)
         on_uploaded(v);
     } else if (run->step == STEP_REPLACE) {
         on_replaced(v);
+    } else if (run->step == STEP_AWAIT_SOURCE) {
+        fetch_unless_waiting(v);
     } else if (run->step == STEP_FETCH) {
         on_fetched(v);
     } else if (run->step != STEP_FETCHED) {
@@ -776,6 +794,16 @@ static bool has_lease(const struct slot_ctx *v)
     return true;
 }
 
+/* A busy status of another host is left to reconcile_slot(), which tells by `node` that the service has moved. */
+static void watch_wal(struct slot_ctx *v)
+{
+    struct watched_slot slot = {v->service, v->scope, &v->status};
+
+    if (wal_watch_update(&v->runs->watches, v->locals, v->c, v->t, &slot) &&
+        (v->status.activity == BACKUP_ACTIVITY_IDLE || ulid_equal(&v->status.node, &v->c->self)))
+        (void)write_status(v, v->status.activity);
+}
+
 static void reconcile_slot(struct slot_ctx *v)
 {
     struct backup_request_row request;
@@ -785,6 +813,7 @@ static void reconcile_slot(struct slot_ctx *v)
         v->run = get_or_add_run(v);
         reclaim_status(v);
     }
+    watch_wal(v);
     bool busy = v->status.activity != BACKUP_ACTIVITY_IDLE;
     bool requested =
         backup_find_request(&request, v->t, &v->service->id, &v->scope->slot, &v->status, v->mem) &&
@@ -797,7 +826,7 @@ static void reconcile_slot(struct slot_ctx *v)
         resume_after_restart(v);
     else if (v->run->step == STEP_IDLE && busy)
         finish_run(v, BACKUP_OUTCOME_FAILED, "the service has moved to another host meanwhile");
-    if (v->run->step == STEP_FETCH)
+    if (v->run->step == STEP_FETCH || v->run->step == STEP_AWAIT_SOURCE)
         cancel_if_requester_lost(v);
     if (v->run->step != STEP_IDLE && !v->run->task_id)
         advance_run(v);
@@ -923,7 +952,7 @@ void backup_runs_tick(struct backup_runs *runs, struct local_instances *locals, 
     const struct service *s;
 
     runs->tick_due = false;
-    if (!c->catalog.with_backup_n && !runs->first && !has_rows(t))
+    if (!c->catalog.with_backup_n && !runs->first && !runs->watches.first && !has_rows(t))
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
@@ -932,6 +961,7 @@ void backup_runs_tick(struct backup_runs *runs, struct local_instances *locals, 
     }
     reconcile_restore_targets(&v);
     drop_stale_runs(runs, locals, c, t);
+    wal_watch_end_tick(&runs->watches, t);
     if (runs->needs_sweep)
         sweep_workspaces(runs, c, t);
 }
@@ -957,7 +987,7 @@ bool backup_runs_on_result(struct backup_runs *runs, const struct event_data_mov
     while (run && (!run->task_id || run->task_id != e->number))
         run = run->next;
     if (!run)
-        return false;
+        return wal_watch_on_result(&runs->watches, e);
     run->task_id = 0;
     buf_append(&run->error, e->why.data, e->why.len);
     buf_reset(&run->result);

@@ -6,12 +6,14 @@
  *
  * - Backup: prepare, capture, upload. The instances are paused during the capture, which data in a btrfs pool skip.
  *   Once a day, a verification of the repository follows.
- * - Restore: fetch, replace. The instances are stopped only after the snapshot is fetched and verified.
+ * - Restore: fetch, replace. The instances are stopped only after the snapshot is fetched and verified. The
+ *   fetch also replays a database's WAL (timed_restore.h).
  *
  * Each step is a task of the helper program kith-backup (proto/backup.toml). A restarted daemon repeats a backup, and
  * reports a fetch as interrupted. It completes a replacement before any instance starts on that data.
  */
 #include "core/control/common/context.h"
+#include "core/control/storage/wal_watch.h"
 
 #define BACKUP_RUNS_CONCURRENT 2 /* limits scheduled backups, but not requested ones */
 /* A run that takes longer no longer counts toward the limit. */
@@ -25,6 +27,7 @@ struct local_instances;
 struct backup_runs { /* valid when zeroed */
     /* List with an entry for each local slot that has backups or a restore. */
     struct backup_run *first;
+    struct wal_watches watches;
     bool tick_due;    /* a row has changed, or a task has finished */
     bool needs_sweep; /* working directories may be left over */
 };

@@ -30,6 +30,17 @@ void stored_rows_write(struct context *c, struct turn *t, struct bytes object_id
     arena_deinit(&mem);
 }
 
+/* The size goes too, or the next measurement could set the mark again. */
+void stored_rows_accept_emptied(struct context *c, struct turn *t, struct bytes object_id)
+{
+    struct stored_row row;
+
+    if (!stored_rows_read(t, &c->self, object_id, &row))
+        return;
+    row.bytes = row.emptied_from_bytes = 0;
+    stored_rows_write(c, t, object_id, &row);
+}
+
 uint64_t stored_rows_transfer(struct context *c, struct turn *t, const char *service,
                               struct effect_move_data pass)
 {

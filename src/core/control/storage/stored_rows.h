@@ -9,6 +9,8 @@ bool stored_rows_read(const struct turn *t, const struct ulid *node, struct byte
 /* Writes this host's row, or deletes it if `row` is NULL. */
 void stored_rows_write(struct context *c, struct turn *t, struct bytes object_id,
                        const struct stored_row *row);
+/* Clears the mark that volume_home.h has set on an emptied volume of this host. */
+void stored_rows_accept_emptied(struct context *c, struct turn *t, struct bytes object_id);
 
 /* Requests a data pass (such as a copy, creation or deletion) over a directory of `service` from the daemon. The
  * pass starts once all current rows are on disk, so a crash never reverts this host to a state older than its own

@@ -23,6 +23,7 @@ struct backup_model {
     struct backup_host hosts[WORLD_NODES_MAX];
     uint64_t last_serial;
     uint32_t snapshots, restores;
+    struct restore_window window; /* the newest one */
 };
 
 static struct backup_model *model_of(struct world *w)
@@ -133,6 +134,26 @@ static void replace_parts(struct node *n, struct backup_host *host,
     }
 }
 
+static struct wal_status extend_chain(struct backup_model *m, const struct backup_order *order)
+{
+    if (!m->window.from_ms || order->postgres->restored || order->postgres->status.replaced_ms ||
+        m->settings.wal == WAL_STATE_BROKEN)
+        m->window.from_ms = order->at_ms;
+    m->window.until_ms = order->at_ms;
+    m->settings.wal = WAL_STATE_UNKNOWN;
+    return (struct wal_status){.state = WAL_STATE_CONTINUOUS,
+                               .mark.time_ms = order->at_ms,
+                               .windows = &m->window,
+                               .windows_n = m->window.from_ms < m->window.until_ms};
+}
+
+static bool keeps_watching(const struct backup_model *m, const struct backup_order *order)
+{
+    return order->task == BACKUP_TASK_WATCH && order->postgres->is_own &&
+           order->postgres->status.state && !(m->settings.failing & 1u << order->task) &&
+           (!m->settings.wal || m->settings.wal == order->postgres->status.state);
+}
+
 /* Returns why the task has failed, or NULL. */
 static const char *run_order(struct node *n, const struct backup_order *order,
                              struct backup_result *ret)
@@ -152,9 +173,18 @@ static const char *run_order(struct node *n, const struct backup_order *order,
     case BACKUP_TASK_UPLOAD:
         ret->snapshot = bytes_str(arena_printf(&n->world->kept, "%u", ++m->snapshots));
         ret->suspension = order->plan.suspension;
+        if (order->postgres)
+            ret->wal = extend_chain(m, order);
+        return NULL;
+    case BACKUP_TASK_WATCH:
+        ret->wal.state = order->postgres->status.state ? m->settings.wal : WAL_STATE_BROKEN;
         return NULL;
     case BACKUP_TASK_FETCH:
         m->hosts[n->index].fetched = order->request;
+        if (order->postgres && order->postgres->replay.len) {
+            ret->replayed_ms = order->at_ms;
+            world_say(n->world, "replay@%s", n->name);
+        }
         return m->snapshots ? NULL : "there is no backup of this slot";
     case BACKUP_TASK_REPLACE:
         replace_parts(n, &m->hosts[n->index], order);
@@ -171,6 +201,10 @@ static void finish_call(struct node *n, uint64_t serial)
 
         if (call->serial != serial || !n->up || call->boots != n->boots)
             continue;
+        if (keeps_watching(model_of(n->world), &call->order)) {
+            world_timer(n, KITH_SEC, finish_call, serial);
+            continue;
+        }
         struct pending p = {.kind = PENDING_EVENT, .event.kind = EVENT_DATA_MOVED};
         struct backup_result result = {0};
         const char *why = run_order(n, &call->order, &result);
@@ -218,5 +252,8 @@ void backup_model_task(struct node *n, const struct effect_data_backup *e)
         (struct backup_call){.serial = ++m->last_serial, .number = e->number, .boots = n->boots};
     assert_int_equal(
         backup_order_decode(&calls[unused].order, arena_bytes(mem, e->order), mem, &err), 0);
+    if (calls[unused].order.task == BACKUP_TASK_WATCH)
+        world_say(n->world, "%s WAL@%s", calls[unused].order.postgres->is_own ? "keep" : "drop",
+                  n->name);
     world_timer(n, TASK_STEP, finish_call, m->last_serial);
 }

@@ -3,7 +3,8 @@
 /*
  * A model of the backup and restore tasks of kith-backup, on the disks of pool_disks.h and with one repository. Tasks
  * take virtual time, and end when their daemon does. The log gets "backup TASK@HOST" for each, and "WRONG ..." when
- * data are captured while a writer is not paused, or replaced while in use or without a download.
+ * data are captured while a writer is not paused, or replaced while in use or without a download. It also gets
+ * "replay@HOST" for a download that replays WAL, and "keep WAL@HOST" or "drop WAL@HOST" when a `watch` starts.
  */
 #include "pool_disks.h"
 
@@ -11,6 +12,8 @@ struct backup_settings { /* a test may change these at any time */
     unsigned failing;    /* a bit for each enum backup_task */
     bool from_pool;      /* backups read a snapshot */
     bool emptied;        /* uploads suspend the expiry, until an order accepts the data */
+    /* What the task `watch` finds. It runs for as long as this is unknown, and an upload resets it. */
+    enum wal_state wal;
 };
 
 /* Gives the specification backups, and the cluster their password. The first call needs all hosts up. */

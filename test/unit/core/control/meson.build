@@ -127,6 +127,7 @@ unit_modules = [
     'storage/replica_fetch',
     'storage/snapshots',
     'storage/sync_seeds',
+    'storage/timed_restore',
     'storage/volumes',
     'telemetry/telemetry_agent',
 ]
