@@ -31,7 +31,7 @@ COMPOSE = """services:
     environment: {POSTGRES_PASSWORD: test-password}
     volumes: ["rows:/var/lib/postgresql/data"]
     healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1], interval: 1s, start_period: 2m}
-    x-kith: {backup: {to: %(backups)s}}
+    x-kith: {backup: {to: %(backups)s}, data: {sync: postgres}}
   migrate:
     image: %(image)s
     environment: {GREETING: "${GREETING:-hello}"}
@@ -228,6 +228,13 @@ def restore(u):
     u.do("button", "Back up now")
     u.do("button", "Back up")
     u.b.sees("Last request: succeeded", SLOW_S)
+    u.do("button", "Restore to a time")  # it proposes the end of the window
+    u.b.sees("loses every commit after")
+    u.sql("DELETE FROM t")
+    u.do("button", "Replace the data")
+    u.b.sees("restored the database to", SLOW_S)
+    wait("the replayed row", lambda: u.sql("SELECT n FROM t") == "42", SLOW_S, 1)
+    u.b.sees("to now", SLOW_S)
     u.sql("DELETE FROM t")
     u.do("button", "Restore")
     u.b.sees("loses everything that was written")

@@ -2,7 +2,7 @@
 import {confirm} from "./actions.js";
 import {change} from "./api.js";
 import {button, empty, heading, hostLink, missing, said, serviceLink, sheet, state, when} from "./parts.js";
-import {backupActions} from "./restore.js";
+import {backupActions, describeWindows} from "./restore.js";
 import {openSignIn} from "./sign.js";
 import {allowed, touchAll, use} from "./state.js";
 import {h} from "./view.js";
@@ -14,7 +14,7 @@ import {size, span} from "./words.js";
  *     failover: string, aside: string[], services: string[], problem: string, note: string, stack: string,
  *     lost_writes: {text: string}[], sync?: {protected: boolean, standby: string}}} Volume
  * @typedef {{service: string, slot: string, host: string, state: string, saved: string | null, message: string,
- *     outcome: string, result: string}} Backup
+ *     outcome: string, result: string, windows: {from: string, until: string}[], window_is_open: boolean}} Backup
  */
 
 const EVERY_MS = 5000;
@@ -75,7 +75,8 @@ export function backupsTable(all) {
         Service: (/** @type {Backup} */ b) => [serviceLink(b.service), b.slot ? ["/", said(b.slot)] : null],
         State: (b) => explained(b.state, [b.message, b.outcome && `Last request: ${b.outcome}`, b.result === b.message ? "" : b.result]),
         Host: (b) => b.host ? hostLink(b.host) : "–",
-        "Last backup": (b) => b.saved ? when(b.saved) : "none",
+        "Last backup": (b) => [b.saved ? when(b.saved) : "none",
+            describeWindows(b).slice(-1).map((window) => h("div", {class: "quiet"}, "Restores to any second from " + window))],
         Actions: backupActions,
     });
 }
