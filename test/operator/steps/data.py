@@ -2,6 +2,7 @@
 import json
 import re
 import signal
+import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -95,6 +96,25 @@ def restore_backup(world: World, store: str) -> None:
         backup(world, store)
     require(service in world.backed_up)
     replace_data(world, store, world.backed_up[service], "restore", "-p", STACK, service)
+
+
+@step("data", needs=("copies automatic", "synchronous on", "backups on"), changes_stack=True, quiet=True)
+def restore_to_time(world: World) -> None:
+    """Takes PostgreSQL back to a second after its last backup."""
+    def await_writes() -> None:
+        written = ledger.total
+        require(wait(lambda: ledger.total > written + 5, 30))
+
+    project, ledger = world.project, world.ledgers["orders"]
+    require(project.is_synchronous("db") and project.backups and world.in_effect)
+    settle(world, "restore-to-time")
+    demand(world, "no-effect", "backups", persists(
+        lambda: "" if any(row["window_is_open"] for row in world.query("backups") or []) else "the window does not end now", 120))
+    await_writes()
+    at = int(now()) + 1
+    wait(lambda: now() > at, 2)
+    await_writes()
+    replace_data(world, "orders", at - 1, "restore", "-p", STACK, project.db, "--at", time.strftime("%FT%TZ", time.gmtime(at)))
 
 
 def await_operations(world: World) -> str:
