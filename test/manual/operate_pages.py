@@ -71,6 +71,12 @@ def backup_restore(page, lab):
     expect_rows(page, "staging-db", "saved")
 
 
+@scenario("docs/guides/operate/postgres-restore.md", servers=1, setup=False)
+def postgres_restore(page, _lab):
+    for start in ("kith restore -p shop", "kith restore -p staging"):  # the lab's images have no PostgreSQL
+        page.delegate(start, "test/cluster/data/long_postgres_restore.py")
+
+
 @scenario("docs/guides/operate/patroni.md")
 def patroni(page, _lab):
     page.terminal.write("role.yaml", pathlib.Path(ROOT, "deploy/examples/patroni/role.yaml").read_text())
