@@ -269,16 +269,21 @@ static bool find_first_wanted(uint64_t *ret, const struct wal_mirror *m)
     return true;
 }
 
-/* A copy whose original was recycled before its end was read must not pass for the whole segment later. */
-static bool remove_unfinished(const struct wal_mirror *m, uint64_t before_lsn)
+/* Settles the open copies whose originals were recycled. A short one must not pass for the whole segment later. */
+static bool close_orphans(const struct wal_mirror *m, uint64_t before_lsn)
 {
     struct wal_listing all;
     bool ok = wal_list(&all, m->target, WAL_OPEN, m->mem);
 
     for (const struct wal_segment *s = all.items; ok && s < all.items + all.count; s++) {
-        if (s->is_open && s->lsn < before_lsn &&
-            !has_entry(m->source, arena_printf(m->mem, "%.*s", WAL_NAME_LEN, s->file.s)))
-            ok = unlinkat(m->target, s->file.s, 0) == 0;
+        const char *name = arena_printf(m->mem, "%.*s", WAL_NAME_LEN, s->file.s);
+        struct stat st;
+
+        if (!s->is_open || s->lsn >= before_lsn || has_entry(m->source, name))
+            continue;
+        ok = fstatat(m->target, s->file.s, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+             (st.st_size == all.segment_bytes ? renameat(m->target, s->file.s, m->target, name)
+                                              : unlinkat(m->target, s->file.s, 0)) == 0;
     }
     return ok;
 }
@@ -302,7 +307,7 @@ bool wal_mirror_update(const struct wal_mirror *m)
         if (!mirror_segment(m, s, all.segment_bytes, /* is_complete= */ i + 1 < count))
             return false;
     }
-    return remove_unfinished(m, count ? all.items[count - 1].lsn : 0) &&
+    return close_orphans(m, count ? all.items[count - 1].lsn : 0) &&
            (m->keeps_inodes || sync_other_files(m));
 }
 
@@ -363,14 +368,16 @@ bool wal_mirror_complete(int dir, struct arena *mem)
 bool wal_mirror_reopen(int dir, uint64_t lsn, struct arena *mem)
 {
     struct wal_listing all;
-    bool ok = wal_list(&all, dir, /* suffix= */ NULL, mem);
+    bool ok = wal_list(&all, dir, WAL_OPEN, mem);
+    size_t count = count_until_last_used(dir, &all);
 
     for (size_t i = 0; ok && i < all.count; i++) {
         const struct wal_segment *s = &all.items[i];
 
-        if (s->lsn + all.segment_bytes <= lsn)
+        if (s->is_open || s->lsn + all.segment_bytes <= lsn)
             continue;
-        ok = (wal_is_used(dir, s)
+        /* The last one has its full length without being whole, so the next update copies it anew. */
+        ok = (i + 1 < count && wal_is_used(dir, s)
                   ? renameat(dir, s->file.s, dir,
                              wal_format_name(s->timeline, s->lsn, all.segment_bytes, WAL_OPEN).s)
                   : unlinkat(dir, s->file.s, 0)) == 0;

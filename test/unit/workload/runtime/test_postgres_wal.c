@@ -7,9 +7,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#define SAMPLES        KITH_SOURCE_ROOT "/test/compat/wal"
 #define USERS_SETTINGS "work_mem = '8MB'\n"
 #define USERS_RULES    "local all all trust\n"
 
@@ -201,6 +204,49 @@ static void test_random_histories_leave_ordinary_snapshots(void **state)
     }
 }
 
+/* A volume after a power loss, with its WAL outside and a mirror that lags. `expected` has the segments. */
+static void write_sample(const char *name)
+{
+    struct fixture f;
+
+    set_up(&f, 1);
+    start_server(&f, /* keeps_wal= */ false);
+    add_all_lines(&f);
+    expect_success(&f, postgres_wal_update_mirror(&f.wal));
+    write_wal(&f, 20000);
+    wal_writer_run("mkdir %s/expected; cp %s %s/expected", f.top,
+                   wal_writer_path(postgres_wal_path(&f.wal), f.redo, "", &f.mem), f.top);
+    wal_writer_run("tar -cJf " SAMPLES "/%s.tar.xz -C %s .", name, f.top);
+    tear_down(&f);
+}
+
+static void test_the_samples_get_their_wal_back(void **state)
+{
+    (void)state;
+    glob_t samples;
+
+    if (getenv("KITH_WRITE_SAMPLE"))
+        write_sample(getenv("KITH_WRITE_SAMPLE"));
+    assert_int_equal(glob(SAMPLES "/*.tar.xz", 0, NULL, &samples), 0);
+    for (size_t i = 0; i < samples.gl_pathc; i++) {
+        struct fixture f = {.lock = -1};
+
+        f.top = wal_writer_make_directory(&f.mem);
+        f.pgdata = path_in(&f, f.top, "volume/data/18/docker");
+        f.wal = (struct postgres_wal){.data = f.top, .mem = &f.mem, .why = &f.why};
+        wal_writer_run("tar -xf %s --no-same-owner -C %s", samples.gl_pathv[i], f.top);
+        assert_true(postgres_wal_open(&f.wal, path_in(&f, f.top, "volume")));
+        expect_success(&f, postgres_wal_move_back(&f.wal));
+        wal_writer_run(
+            "cd %s/expected && for name in *; do cmp $name %s/pg_wal/$name || exit 1; done", f.top,
+            f.pgdata);
+        assert_string_equal(read_text(&f, f.pgdata, POSTGRES_AUTO_CONF), USERS_SETTINGS);
+        assert_string_equal(read_text(&f, f.pgdata, "pg_hba.conf"), USERS_RULES);
+        tear_down(&f);
+    }
+    globfree(&samples);
+}
+
 static void test_sealing_on_btrfs_creates_no_inode(void **state)
 {
     (void)state;
@@ -260,6 +306,26 @@ static void test_recycled_segments_are_not_archived_again(void **state)
                    wal_writer_path(status, 0, ".done", &f.mem));
     start_server(&f, /* keeps_wal= */ true);
     wal_writer_run("test -z \"$(ls %s/archive_status)\"", postgres_wal_path(&f.wal));
+    tear_down(&f);
+}
+
+/* The recovery at a start reads segments 0 and 1, continues the latter, and recycles both. */
+static void test_only_whole_segments_outlast_their_originals(void **state)
+{
+    (void)state;
+    struct fixture f;
+
+    set_up(&f, 1);
+    set_redo(&f, 100);
+    start_server(&f, /* keeps_wal= */ true);
+    write_wal(&f, 2 * WRITER_SEGMENT);
+    set_redo(&f, f.writer.stream.len - 1);
+    for (size_t at = 0; at < 2 * WRITER_SEGMENT; at += WRITER_SEGMENT)
+        assert_int_equal(unlink(wal_writer_path(postgres_wal_path(&f.wal), at, "", &f.mem)), 0);
+    stop_server(&f);
+    expect_success(&f, postgres_wal_move_back(&f.wal));
+    assert_true(wal_writer_matches(&f.writer, f.pg_wal, 0, WRITER_SEGMENT));
+    wal_writer_run("test ! -e %s", wal_writer_path(f.pg_wal, WRITER_SEGMENT, "", &f.mem));
     tear_down(&f);
 }
 
@@ -375,9 +441,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_wal_moves_out_and_back),
         cmocka_unit_test(test_random_histories_leave_ordinary_snapshots),
+        cmocka_unit_test(test_the_samples_get_their_wal_back),
         cmocka_unit_test(test_sealing_on_btrfs_creates_no_inode),
         cmocka_unit_test(test_a_snapshot_that_lacks_a_recycled_segment_fails),
         cmocka_unit_test(test_recycled_segments_are_not_archived_again),
+        cmocka_unit_test(test_only_whole_segments_outlast_their_originals),
         cmocka_unit_test(test_a_copy_of_the_files_is_sealed_twice),
         cmocka_unit_test(test_lost_wal_is_not_replaced),
         cmocka_unit_test(test_the_wal_of_a_moved_data_directory_is_kept),
