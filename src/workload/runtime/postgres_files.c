@@ -1,6 +1,7 @@
 #include "workload/runtime/postgres_files.h"
 
 #include "lib/base/buf.h"
+#include "lib/os/file.h"
 #include "workload/runtime/beneath.h"
 
 #include <dirent.h>
@@ -15,10 +16,12 @@
 /* Offsets in XLogLongPageHeaderData and ControlFileData. */
 enum { PAGE_ADDRESS = 8, PAGE_SEGMENT_BYTES = 32, PAGE_BLOCK_BYTES = 36, PAGE_HEADER_BYTES = 40 };
 enum { CONTROL_REDO = 40 };
+enum { LINE_PID, LINE_PORT = 3, LINE_SOCKET, LINE_ADDRESS, LINE_STATUS = 7, PID_FILE_LINES };
 
-#define SEGMENT_MIN (UINT32_C(1) << 20)
-#define SEGMENT_MAX (UINT32_C(1) << 30)
-#define NAMES_MAX   (1 << 20)
+#define SEGMENT_MIN  (UINT32_C(1) << 20)
+#define SEGMENT_MAX  (UINT32_C(1) << 30)
+#define NAMES_MAX    (1 << 20)
+#define PID_FILE_MAX ((size_t)64 << 10)
 
 static bool read_at(int dir, const char *path, off_t offset, void *ret, size_t size)
 {
@@ -35,6 +38,28 @@ uint64_t postgres_read_redo(int pgdata)
     uint64_t redo;
 
     return read_at(pgdata, "global/pg_control", CONTROL_REDO, &redo, sizeof(redo)) ? redo : 0;
+}
+
+struct postgres_pid_file postgres_read_pid_file(int pgdata, struct arena *mem)
+{
+    int fd = beneath_open(pgdata, "postmaster.pid", O_RDONLY, BENEATH_NO_LINKS);
+    const char *lines[PID_FILE_LINES];
+    struct buf text = {0};
+
+    if (fd >= 0) {
+        (void)file_read_all(fd, &text, PID_FILE_MAX);
+        close(fd);
+    }
+    char *rest = arena_str(mem, buf_bytes(&text));
+
+    for (int line = 0; line < PID_FILE_LINES; line++)
+        lines[line] = rest ? strsep(&rest, "\n") : "";
+    buf_deinit(&text);
+    return (struct postgres_pid_file){.pid = lines[LINE_PID],
+                                      .port = lines[LINE_PORT],
+                                      .socket_directory = lines[LINE_SOCKET],
+                                      .status = lines[LINE_STATUS],
+                                      .address = lines[LINE_ADDRESS]};
 }
 
 static int compare_names(const void *a, const void *b)

@@ -1,8 +1,8 @@
 #ifndef KITH_RUNTIME_POSTGRES_FILES_H
 #define KITH_RUNTIME_POSTGRES_FILES_H
 /*
- * Reads the names and headers of PostgreSQL's WAL segments, and its control file. The formats are XLogPageHeaderData
- * and ControlFileData, whose parts that are used here are the same from version 11 to 18.
+ * Reads the names and headers of PostgreSQL's WAL segments, its control file and its pid file. The formats are
+ * XLogPageHeaderData and ControlFileData, whose parts that are used here are the same from version 11 to 18.
  *
  * A container controls these files. So all functions take descriptors of directories, and follow no link.
  */
@@ -44,6 +44,16 @@ uint64_t wal_find_gap(int dir, const struct wal_listing *all, uint64_t lsn);
 
 /* Returns where recovery of this data directory begins, or 0 if it has no control file. */
 uint64_t postgres_read_redo(int pgdata);
+
+/* The lines of postmaster.pid, which PostgreSQL calls LOCK_FILE_LINE_*. Those that are missing are empty. */
+struct postgres_pid_file {
+    const char *pid, *port, *socket_directory, *status;
+    /* Empty for the servers that initdb and the image's entrypoint run while they set up a new database. */
+    const char *address;
+};
+
+struct postgres_pid_file postgres_read_pid_file(int pgdata, struct arena *mem);
+
 /* Returns the names in a directory, in order and followed by NULL. Returns NULL with errno. */
 const char **postgres_list_names(int dir, struct arena *mem);
 

@@ -16,7 +16,7 @@
 
 #define DIRECTORY      (O_RDONLY | O_DIRECTORY)
 #define IDLE_ROUND_S   300 /* a round also makes room on a disk that has filled meanwhile */
-#define ABSENT_ROUND_S 5   /* until initdb has created the WAL */
+#define ABSENT_ROUND_S 5   /* until the database is set up */
 
 static void close_if_open(int fd)
 {
@@ -243,6 +243,15 @@ static bool judge_mirror(struct watch *w, struct postgres_wal *wal)
            postgres_wal_prune_mirror(wal, w->mark->anchor);
 }
 
+static bool is_set_up(struct watch *w, const struct postgres_wal *wal)
+{
+    int pgdata = postgres_wal_open_pgdata(wal->volume, wal->layout.pgdata, &w->mem);
+    bool listens = *postgres_read_pid_file(pgdata, &w->mem).address;
+
+    close_if_open(pgdata);
+    return listens;
+}
+
 static bool run_round(struct watch *w)
 {
     bool keeps_wal = w->job->order.postgres->is_own;
@@ -253,7 +262,7 @@ static bool run_round(struct watch *w)
     arena_reset(&w->mem);
     if (!open_running(&wal, w->job, &w->mem))
         return true;
-    if (postgres_wal_is_outside(&wal))
+    if (postgres_wal_is_outside(&wal) && (w->state != WAL_STATE_UNKNOWN || is_set_up(w, &wal)))
         note_position(w, &wal);
     if (w->state == WAL_STATE_UNKNOWN && w->source >= 0) /* a backup would now get a mark */
         w->state = WAL_STATE_BROKEN;

@@ -38,9 +38,6 @@
 #define TABLESPACES     "pg_tblspc"
 #define SENDER_TITLE    "walsender " POSTGRES_ROLE " "
 
-/* The lines of postmaster.pid, which PostgreSQL calls LOCK_FILE_LINE_*. */
-enum { LINE_PID, LINE_PORT = 3, LINE_SOCKET, LINE_ADDRESS, LINE_STATUS = 7, PID_FILE_LINES };
-
 struct server {
     struct pool_set *set;
     struct backup_job *job;
@@ -51,7 +48,7 @@ struct server {
     const char *volume_path;
     struct postgres_wal wal;
     int pgdata;
-    const char *pid_file[PID_FILE_LINES];
+    struct postgres_pid_file pid_file;
 };
 
 /* ---- finding the server ---- */
@@ -87,19 +84,8 @@ static bool open_pgdata(struct server *v)
 
 static void read_pid_file(struct server *v)
 {
-    int fd =
-        open_pgdata(v) ? beneath_open(v->pgdata, "postmaster.pid", O_RDONLY, BENEATH_NO_LINKS) : -1;
-    struct buf text = {0};
-
-    if (fd >= 0) {
-        (void)file_read_all(fd, &text, SMALL_FILE_MAX);
-        close(fd);
-    }
-    char *rest = arena_str(v->mem, buf_bytes(&text));
-
-    for (int line = 0; line < PID_FILE_LINES; line++)
-        v->pid_file[line] = rest ? strsep(&rest, "\n") : "";
-    buf_deinit(&text);
+    (void)open_pgdata(v);
+    v->pid_file = postgres_read_pid_file(v->pgdata, v->mem);
 }
 
 static const char *read_proc(struct server *v, pid_t pid, const char *name)
@@ -146,7 +132,7 @@ static bool open_process(struct server *v, long inner_pid, struct process *ret)
 static bool open_postmaster(struct server *v, struct process *ret)
 {
     read_pid_file(v);
-    long inner_pid = strtol(v->pid_file[LINE_PID], NULL, 10);
+    long inner_pid = strtol(v->pid_file.pid, NULL, 10);
 
     if (inner_pid <= 0 || !open_process(v, inner_pid, ret))
         return false;
@@ -199,9 +185,9 @@ static const char psql_script[] =
 /* Returns the output without its last newline, or NULL. */
 static const char *run_sql(struct server *v, const char *sql, kith_time timeout_us)
 {
-    const char *socket = *v->pid_file[LINE_SOCKET] ? v->pid_file[LINE_SOCKET] : "localhost";
+    const char *socket = *v->pid_file.socket_directory ? v->pid_file.socket_directory : "localhost";
     struct bytes argv[] = {bytes_str("sh"), bytes_str("-c"), bytes_str(psql_script),
-                           bytes_str(socket), bytes_str(v->pid_file[LINE_PORT])};
+                           bytes_str(socket), bytes_str(v->pid_file.port)};
     struct exec_plan plan = {.data = v->job->data,
                              .kith_run = v->job->kith_run,
                              .instance = v->set->order->sync.instance};
@@ -270,7 +256,6 @@ static bool remove_gate(struct server *v)
     return true;
 }
 
-/* The server that the entrypoint runs for its scripts has no address. */
 static bool await_ready(struct server *v)
 {
     for (kith_time until_us = clock_now_us() + READY_TIMEOUT; clock_now_us() < until_us;
@@ -278,8 +263,8 @@ static bool await_ready(struct server *v)
         struct process postmaster;
 
         read_pid_file(v);
-        if (bytes_starts(bytes_str(v->pid_file[LINE_STATUS]), bytes_str("ready")) &&
-            *v->pid_file[LINE_ADDRESS] && open_postmaster(v, &postmaster)) {
+        if (bytes_starts(bytes_str(v->pid_file.status), bytes_str("ready")) &&
+            *v->pid_file.address && open_postmaster(v, &postmaster)) {
             process_close(&postmaster);
             return true;
         }
@@ -344,7 +329,7 @@ static bool check_server(struct server *v)
         return false;
     reload_config(v);
     v->set->result.sync.offer =
-        (struct sync_offer){.port = (uint16_t)strtoul(v->pid_file[LINE_PORT], NULL, 10),
+        (struct sync_offer){.port = (uint16_t)strtoul(v->pid_file.port, NULL, 10),
                             .password = bytes_str(password),
                             .volume = v->volume,
                             .pgdata = v->wal.layout.pgdata};

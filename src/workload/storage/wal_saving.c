@@ -2,6 +2,7 @@
 
 #include "lib/os/clock.h"
 #include "workload/runtime/beneath.h"
+#include "workload/runtime/postgres_files.h"
 #include "workload/storage/backup_history.h"
 #include "workload/storage/live_wal.h"
 #include "workload/storage/wal_chain.h"
@@ -63,6 +64,12 @@ static struct restore_window find_period(const struct backup_job *job, int wal)
                                           : (struct restore_window){0};
 }
 
+/* initdb does not log all its changes, and the entrypoint edits the configuration, which no replay would repeat. */
+static bool is_set_up(struct backup_job *job, int pgdata)
+{
+    return *postgres_read_pid_file(pgdata, &job->mem).address;
+}
+
 /* A restored backup gets no parent, even if it descends from one: until the restore, another history was current. */
 static bool read_mark(struct backup_job *job, int pgdata, struct restore_window *ret_period)
 {
@@ -74,7 +81,8 @@ static bool read_mark(struct backup_job *job, int pgdata, struct restore_window 
                       faccessat(pgdata, "standby.signal", F_OK, AT_SYMLINK_NOFOLLOW) != 0;
     bool continues = is_primary && !job->order.postgres->restored && plan->wal_parent.time_ms &&
                      wal_marks_find_after(mark, wal, &control, &plan->wal_parent);
-    bool ok = continues || (is_primary && wal_marks_find(mark, wal, &control));
+    bool ok =
+        continues || (is_primary && is_set_up(job, pgdata) && wal_marks_find(mark, wal, &control));
 
     mark->catalog = control.catalog;
     mark->time_ms = choose_time(plan->wal_ms, mark->time_ms);
@@ -84,17 +92,15 @@ static bool read_mark(struct backup_job *job, int pgdata, struct restore_window 
     return ok;
 }
 
-/* The backup has begun before the service got the key, or before initdb had run. */
+/* The backup has begun before the service got the key, or before the database was set up. */
 static bool is_premature(struct backup_job *job, const char *directory, struct bytes pgdata)
 {
-    int fd = beneath_open_in(
-        directory, arena_printf(&job->mem, BYTES_FMT "/global/pg_control", BYTES_ARG(pgdata)),
-        O_PATH, BENEATH_NO_LINKS);
-    bool is_absent = fd < 0 && errno == ENOENT;
+    int fd = beneath_open_in(directory, arena_str(&job->mem, pgdata), DIRECTORY, BENEATH_NO_LINKS);
+    bool is_unfinished = fd < 0 ? errno == ENOENT : !is_set_up(job, fd);
 
     if (fd >= 0)
         close(fd);
-    return is_absent || !job->order.plan.wal_kept;
+    return is_unfinished || !job->order.plan.wal_kept;
 }
 
 const char *wal_saving_describe(struct backup_job *job, const char *directory)

@@ -314,6 +314,24 @@ def absent_repository(lab):
     lab.hosts.kith("down", "solo", "--volumes")
 
 
+def slow_initialization(lab):
+    """Without a health check, backups begin while the entrypoint's scripts run. The window opens only after those."""
+    script = "until test -e /files/go; do sleep 0.2; done; echo max_locks_per_transaction = 77 >>$$PGDATA/postgresql.conf"
+    command = f"echo '{script}' >/docker-entrypoint-initdb.d/slow.sh; exec docker-entrypoint.sh postgres"
+    db = Database(lab.hosts, "slow", 15, {}, {}, healthcheck={"disable": True}, command=["sh", "-c", command])
+    wait("the temporary server", lambda: db.shell("pg_isready"), SLOW_S, 0.5)
+    lab.hosts.kith("backups", "run", db.service)
+    expect("the windows", db.windows(), [])
+    db.shell("touch /files/go")
+    ledger = Ledger(db)
+    db.await_window()
+    with ledger.writing():
+        at = pass_second()
+    ledger.restore(at)
+    expect("the script's setting", db.sql("SHOW max_locks_per_transaction"), ["77"])
+    lab.hosts.kith("down", "slow", "--volumes")
+
+
 def fail_over(ledger):
     db = ledger.db
     wait("a protected database", lambda: db.is_protected(), SLOW_S, 1)
@@ -397,7 +415,8 @@ def without_btrfs(lab):
     ledger.audit(db, saved)
 
 
-STEPS = (single_host, second_thoughts, snapshot_restores, bad_input, absent_repository, ten_restores, repository_alone, without_btrfs)
+STEPS = (single_host, second_thoughts, snapshot_restores, bad_input, absent_repository, slow_initialization, ten_restores,
+         repository_alone, without_btrfs)
 
 
 def main():
