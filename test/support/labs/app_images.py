@@ -16,6 +16,7 @@ from cluster import finish  # noqa: E402
 from debian_hosts import cached, run  # noqa: E402
 
 BUILDER = pathlib.Path(__file__).resolve().with_suffix(".sh")
+BUILDAH_LIMIT = 32768
 TAGS = ("base", "postgres", "python", "redis", "mariadb", "wordpress")
 
 
@@ -46,8 +47,8 @@ def from_dockerfile(dockerfile: pathlib.Path) -> str:
         buildah = ["unshare", "--mount", f"--wd={work}", "buildah", "--root", f"{work}/store", "--runroot", f"{work}/run"]
         (work / "debian").symlink_to(base)  # buildah needs a path that is also a valid name of an image
         (work / "apt.conf").write_text(run("apt-config", "dump", "Acquire"))
-        # Debian 13's buildah raises these limits by default, which root may not everywhere.
-        limits = ["--ulimit={0}={1}:{1}".format(name, resource.getrlimit(kind)[1])
+        # Root may not raise these limits everywhere. Debian 13's buildah tries by default, and Debian 12's first lowers its own.
+        limits = ["--ulimit={0}={1}:{1}".format(name, min(resource.getrlimit(kind)[1], BUILDAH_LIMIT))
                   for name, kind in (("nofile", resource.RLIMIT_NOFILE), ("nproc", resource.RLIMIT_NPROC))]
         run(*buildah, "build", *limits, "--isolation", "chroot", "--volume", f"{work}/apt.conf:/etc/apt/apt.conf.d/99builder",
             "--from", "oci:debian:base", "--tag", "built", dockerfile.parent)
