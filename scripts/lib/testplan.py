@@ -59,7 +59,10 @@ BUILDS = {
 # The packages reuse the release's objects.
 BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages", "build/debian13": "build/packages"}
 FURTHER_BUILDS = {
+    "cluster/data/long_postgres_restore.py": ("build/images",),
     "cluster/data/long_postgres_sync.py": ("build/images",),
+    "cluster/data/long_postgres_upgrade.py": ("build/images",),
+    "cluster/data/long_postgres_upgrade_sync.py": ("build/images",),
     "cluster/data/long_postgres_wal.py": ("build/images",),
     "cluster/long_cost.py": ("build/replays",),
     "cluster/long_shutdown_order.py": ("build/packages",),

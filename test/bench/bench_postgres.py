@@ -19,10 +19,10 @@ import bench_patroni
 import postgres_images
 from bench_rows import Rows
 from cluster import wait
+from postgres_snapshots import program
 from servers import Server
 from sync_lab import IMAGES, Shop, started_shop
 
-PGBENCH = "/usr/lib/postgresql/15/bin/pgbench"
 PGBENCH_S = 10  # one interval between passes
 KITH, STANDBY, SINGLE, PATRONI = "data.sync", "its own standby", "a single server", "Patroni"
 PORTS = {KITH: 5440, STANDBY: 5441, SINGLE: 5442, PATRONI: 5432}
@@ -35,7 +35,8 @@ FILL_TABLE = "INSERT INTO ballast SELECT repeat('x', 1000) FROM generate_series(
 
 
 def run_pgbench(shop: Shop, server: Server, side: str, *words: str) -> str:
-    return shop.hosts.run("env", f"PGPASSWORD={PASSWORD}", "PGUSER=postgres", PGBENCH, "-h", server.address, "-p", str(PORTS[side]), *words)
+    return shop.hosts.run("env", f"PGPASSWORD={PASSWORD}", "PGUSER=postgres", program("pgbench"), "-h", server.address,
+                          "-p", str(PORTS[side]), *words)
 
 
 def deploy_peers(shop: Shop, home: Server, standby: Server) -> None:
@@ -127,6 +128,7 @@ PARTS: dict[str, tuple[Callable[[Shop, int, str], None], int]] = {
 
 def postgres(options: argparse.Namespace) -> Rows:
     rows = Rows(options.name)
+    program("pgbench")
     os.environ[IMAGES] = json.dumps({15: postgres_images.reference(15)})
     for name in options.rows:
         patroni_image = app_images.from_dockerfile(bench_patroni.EXAMPLE / "Dockerfile") if name == "rate" else ""

@@ -8,7 +8,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from sync_lab import MOUNT_POINTS, VOLUME, Client, enter_namespaces, psycopg2, run_steps, started_shop  # noqa: E402
+from sync_lab import MOUNT_POINTS, PASSWORD, VOLUME, Client, enter_namespaces, psycopg2, run_steps, started_shop  # noqa: E402
 
 from cluster import expect, expect_in, expect_not_in, finish, wait  # noqa: E402
 
@@ -144,6 +144,54 @@ def the_gate_is_reset(shop):
     shop.settle(client)
 
 
+def stall_admission(shop):
+    """Commits wait for a new receiver, but the checkpoints that would prove it do not complete."""
+    home, standby, third, client = begin(shop)
+    session, checkpointer = session_of(client), home.shell("pgrep -f '^postgres: checkpointer'").strip()
+    home.shell(f"kill -STOP {checkpointer}")
+    standby.shell(f"kill -9 {shop.receivers(standby)[0]}")
+    wait("the next gate", lambda: session_of(client) not in ("", session), 120, 0.2)
+    expect("protected", shop.volume()["sync"]["protected"], False)
+    return home, standby, third, client, checkpointer
+
+
+def a_link_is_cut_during_an_admission(shop):
+    """The standby is not recorded, and commits go on without it."""
+    home, standby, _, client, checkpointer = stall_admission(shop)
+    shop.set_partition(standby, True)
+    home.shell(f"kill -CONT {checkpointer}")
+    wait("the removal of the gate", lambda: not session_of(client), 60, 0.2)
+    client.await_commit()
+    expect("protected", shop.volume()["sync"]["protected"], False)
+    shop.set_partition(standby, False)
+    expect("the home", shop.await_protection()[0].name, home.name)
+    shop.settle(client)
+
+
+def the_home_dies_before_an_admission(shop):
+    """No copy has every commit, so Kith waits for the home."""
+    home, _, third, client, _ = stall_admission(shop)
+    home.power_off()
+    wait("the death of the home", lambda: "no automatic failover" in shop.volume(third)["problem"], 60, 0.5)
+    expect_in("the refusal", "accept that loss with --force", shop.refusal("volume", "promote", VOLUME))
+    shop.reboot(home)
+    expect("the home", shop.await_protection()[0].name, home.name)
+    shop.settle(client)
+
+
+def a_weaker_commit_does_not_wait(shop):
+    """As the manual says, only commits with the default `synchronous_commit` wait for the standby."""
+    _, standby, _, client = begin(shop)
+    receiver = shop.receivers(standby)[0]
+    standby.shell(f"kill -STOP {receiver}")
+    waiting = "SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+    wait("a commit that waits", lambda: client.execute(waiting) == [True], 30, 0.05)
+    client.administer("SET synchronous_commit = local", "INSERT INTO numbers VALUES (-1)")
+    expect("the other commits still wait", client.execute(waiting), [True])
+    standby.shell(f"kill -CONT {receiver} || true")
+    shop.settle(client)
+
+
 def a_new_tablespace_reaches_the_standby(shop):
     """Its directory is not in the WAL, so the standby is admitted again with a new snapshot."""
     _, _, _, client = begin(shop)
@@ -244,10 +292,23 @@ def removing_the_key_puts_everything_back(shop):
     shop.settle(client)
 
 
+def a_pgdata_of_its_own(shop):
+    """A new database in a subdirectory of its volume fails over like any other."""
+    shop.hosts.kith("down", "shop", "--volumes")
+    shop.deploy(environment={"POSTGRES_PASSWORD": PASSWORD, "PGDATA": MOUNT_POINTS[shop.version] + "/my data/pgdata"})
+    home, standby, _, client = begin(shop)
+    home.power_off()
+    await_takeover(shop, standby)
+    shop.settle(client)
+    shop.reboot(home)
+
+
 STEPS = [the_deploy_returns_with_a_protected_database, the_home_loses_power, the_standby_loses_power, the_home_is_cut_off,
          the_disk_of_the_home_fails, a_session_outlives_restarts_of_kithd, waiting_clients_hold_every_connection, the_gate_is_reset,
+         a_link_is_cut_during_an_admission, the_home_dies_before_an_admission, a_weaker_commit_does_not_wait,
          a_new_tablespace_reaches_the_standby, a_move_and_a_release_end_protected, both_hosts_lose_power,
-         a_forced_promotion_states_its_loss, unsuitable_settings_are_refused, removing_the_key_puts_everything_back]
+         a_forced_promotion_states_its_loss, unsuitable_settings_are_refused, removing_the_key_puts_everything_back,
+         a_pgdata_of_its_own]
 
 
 def main():

@@ -18,52 +18,11 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from sync_lab import PASSWORD, Client, enter_namespaces, run_steps, started_shop  # noqa: E402
 
-from cluster import Failed, Skipped, expect, expect_in, expect_not_in, finish, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, finish, wait  # noqa: E402
 from copy_lab import sh  # noqa: E402
+from postgres_snapshots import checkpointing_load, expect_recovery, program  # noqa: E402
 
-PROGRAMS = "/usr/lib/postgresql/15/bin"
 SYNC = {"copies": 1, "sync": "postgres", "every": "1s"}
-# Each transaction of pgbench adds one amount to all four tables.
-IS_CONSISTENT = ("SELECT 'balanced=' || (count(DISTINCT total) = 1) FROM (SELECT sum(abalance) total FROM pgbench_accounts UNION ALL "
-                 "SELECT sum(tbalance) FROM pgbench_tellers UNION ALL SELECT sum(bbalance) FROM pgbench_branches UNION ALL "
-                 "SELECT coalesce(sum(delta), 0) FROM pgbench_history) totals\n"
-                 "SELECT bt_index_parent_check('pgbench_accounts_pkey', true), 'indexed=' || true\n")
-
-
-def expect_recovery(pgdata):
-    """Starts a copy of that directory with Debian's PostgreSQL, which knows nothing of Kith."""
-    expect("pg_wal is a link", (pgdata / "pg_wal").is_symlink(), False)
-    for name in ("postgresql.auto.conf", "pg_hba.conf"):
-        expect_not_in(name, "kith", (pgdata / name).read_text())
-    (pgdata / "postmaster.pid").unlink(missing_ok=True)
-    sh("chown", "-R", "nobody", str(pgdata.parent))
-    done = subprocess.run([f"{PROGRAMS}/postgres", "--single", "-F", "-D", pgdata, "postgres"], input=IS_CONSISTENT, user="nobody",
-                          cwd="/", capture_output=True, text=True, timeout=120, check=False)
-    for result in ("balanced=true", "indexed=true"):
-        expect_in("the recovered database", result, done.stdout + done.stderr)
-
-
-@contextlib.contextmanager
-def checkpointing_load(server, client):
-    pgbench = ["env", f"PGPASSWORD={PASSWORD}", "PGUSER=postgres", f"{PROGRAMS}/pgbench", "-h", server.address]
-    sh(*pgbench, "-qi")
-    client.administer("CREATE EXTENSION IF NOT EXISTS amcheck", "CHECKPOINT")
-    stopped = threading.Event()
-
-    def checkpoint():
-        while not stopped.wait(0.3):
-            client.administer("SELECT pg_switch_wal()", "CHECKPOINT")
-
-    thread = threading.Thread(target=checkpoint)
-    with subprocess.Popen([*pgbench, "-n", "-c", "2", "-R", "100", "-T", "7200"], stdout=subprocess.DEVNULL) as load:
-        thread.start()
-        try:
-            yield
-            expect("the load runs", (load.poll(), thread.is_alive()), (None, True))
-        finally:
-            stopped.set()
-            thread.join()
-            load.kill()
 
 
 def every_snapshot_recovers(shop):
@@ -72,7 +31,7 @@ def every_snapshot_recovers(shop):
     home, standby, _ = shop.await_protection()
     client = Client(home.address)
     pool = Path(f"/proc/{standby.init}/root{standby.data}/data/_pool")
-    with checkpointing_load(home, client):
+    with checkpointing_load(home.address, PASSWORD, commits_per_s=100, pause_ms=300):
         seen = set()
 
         def copy_next(target):
@@ -169,6 +128,7 @@ def the_key_is_refused_beside_an_older_host(shop):
 
 
 def main():
+    program("postgres")
     enter_namespaces(15)
     with started_shop(plain_pools="plain" in sys.argv) as shop:
         return run_steps(shop, every_snapshot_recovers, power_is_lost_while_the_wal_moves, an_older_daemon_starts_nothing_without_the_wal,
