@@ -1,9 +1,11 @@
 #include "workload/runner/postgres_start.h"
 
+#include "core/wire/mount_traits.h"
 #include "lib/base/postgres_names.h"
 #include "lib/base/volume_names.h"
 #include "workload/runner/child.h"
 #include "workload/runtime/beneath.h"
+#include "workload/runtime/postgres_config.h"
 #include "workload/runtime/postgres_locate.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/storage_layout.h"
@@ -54,7 +56,7 @@ bool postgres_start_move_back(const struct container_spec *spec, const char *dat
         const char *target = find_in_pool(data, &spec->mounts[i], mem);
         struct postgres_wal wal = {.data = data, .mem = mem, .why = why};
 
-        if (!target)
+        if (!target || !postgres_wal_has_layout(make_pool_path(data, target, mem), mem))
             continue;
         ok &= postgres_wal_open(&wal, make_pool_path(data, target, mem)) &&
               postgres_wal_move_back(&wal);
@@ -94,6 +96,25 @@ static bool check_location(const struct postgres_location *found, struct buf *wh
         buf_printf(why, "data.sync: PGDATA is " BYTES_FMT ", which is not in a named volume",
                    BYTES_ARG(found->path));
     return !why->len;
+}
+
+/* Kith replaces these from outside the container, which would not see that through a mount. */
+static bool check_mounts(const struct container_spec *spec, struct bytes pgdata, struct arena *mem,
+                         struct buf *why)
+{
+    static const char *const names[] = {"pg_wal", POSTGRES_AUTO_CONF};
+
+    for (size_t k = 0; k < sizeof(names) / sizeof(*names); k++) {
+        const char *path = arena_printf(mem, BYTES_FMT "/%s", BYTES_ARG(pgdata), names[k]);
+
+        for (uint32_t i = 0; i < spec->mounts_n; i++) {
+            if (mount_path_is_within(bytes_str(path), spec->mounts[i].target)) {
+                buf_printf(why, "data.sync cannot work with a mount at %s", path);
+                return false;
+            }
+        }
+    }
+    return true;
 }
 
 /* The highest layer with that name decides, since overlayfs marks a deleted file by a device. */
@@ -140,7 +161,7 @@ bool postgres_start_check(const struct postgres_container *c, const struct image
     struct postgres_location found = postgres_locate(c, mem);
     const char *major = arena_str(mem, postgres_find_variable(c, POSTGRES_MAJOR_VARIABLE, mem));
 
-    if (!check_location(&found, why))
+    if (!check_location(&found, why) || !check_mounts(&c->intent->container, found.path, mem, why))
         return false;
     if (*major && strverscmp(major, OLDEST_MAJOR) < 0) {
         buf_printf(why,

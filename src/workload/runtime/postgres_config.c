@@ -27,7 +27,7 @@ static const struct {
                             "'\n"},
     [POSTGRES_LINE_WAL_KEEP] = {POSTGRES_AUTO_CONF,
                                 "wal_keep_size = '" NUMBER_OF(POSTGRES_WAL_KEEP_MB) "MB'", "\n"},
-    [POSTGRES_LINE_HBA] = {"pg_hba.conf", POSTGRES_HBA_RULE " # data.sync", "\n", true},
+    [POSTGRES_LINE_HBA] = {POSTGRES_HBA_FILE, POSTGRES_HBA_RULE " # data.sync", "\n", true},
 };
 
 static struct bytes take_line(struct bytes *rest)
@@ -163,6 +163,8 @@ bool postgres_config_has_gate(int pgdata, const char *session, struct buf *ret)
         if (bytes_starts(line, bytes_str(GATE_SETTING)))
             last = line;
     }
+    if (!session)
+        return bytes_starts(last, bytes_str(lines[POSTGRES_LINE_GATE].start));
     edit_text(&gate, (struct bytes){0}, POSTGRES_LINE_GATE, session);
     bool found = bytes_equal(last, buf_bytes(&gate));
 

@@ -9,6 +9,7 @@
 
 #define POSTGRES_ROLE      "kith_copy"
 #define POSTGRES_HBA_RULE  "host replication " POSTGRES_ROLE " all scram-sha-256"
+#define POSTGRES_HBA_FILE  "pg_hba.conf"
 #define POSTGRES_AUTO_CONF "postgresql.auto.conf"
 /* Starts the name of a receiver, which continues with its session. */
 #define POSTGRES_RECEIVER_PREFIX "kith_"
@@ -26,7 +27,8 @@ bool postgres_config_add(int pgdata, enum postgres_line line, const char *sessio
 bool postgres_config_remove(int pgdata, enum postgres_line line);
 /* Removes all lines. With `in_place` no inode is created, but a crash can leave half a file. */
 bool postgres_config_remove_all(int pgdata, bool in_place);
-/* Appends the contents of POSTGRES_AUTO_CONF. Returns false unless the gate of this session is in effect there. */
+/* Appends the contents of POSTGRES_AUTO_CONF. Returns whether the gate of this session is in effect there, or with NULL
+ * that of any. */
 bool postgres_config_has_gate(int pgdata, const char *session, struct buf *ret);
 
 #endif

@@ -342,20 +342,26 @@ static bool remove_layout(struct postgres_wal *w)
     return fsync(w->volume) == 0;
 }
 
+/* Puts the mirror among the volume's files, where no server takes it for its WAL. `model` has the owner. */
+static bool set_mirror_aside(const struct postgres_wal *w, int mirror, int model)
+{
+    const char *name = arena_printf(w->mem, STORAGE_VOLUME_FILES "/" PG_WAL ".%" PRId64,
+                                    clock_wall_us() / KITH_SEC);
+
+    return copy_ownership(mirror, model) && wal_mirror_complete(mirror, w->mem) &&
+           renameat(w->volume, POSTGRES_WAL_MIRROR, w->volume, name) == 0;
+}
+
 /* The container has moved or deleted its data directory, so only its user knows where the WAL belongs. */
 static bool keep_detached_wal(const struct postgres_wal *w)
 {
     int wal = open(postgres_wal_path(w), DIRECTORY);
     int mirror = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR);
     struct wal_listing all = {0};
-    const char *name = arena_printf(w->mem, STORAGE_VOLUME_FILES "/" PG_WAL ".%" PRId64,
-                                    clock_wall_us() / KITH_SEC);
     bool ok = wal < 0 || mirror < 0 || wal_list(&all, wal, /* suffix= */ NULL, w->mem);
 
     if (all.count)
-        ok = update_mirror(w, /* pgdata= */ -1) && copy_ownership(mirror, wal) &&
-             wal_mirror_complete(mirror, w->mem) &&
-             renameat(w->volume, POSTGRES_WAL_MIRROR, w->volume, name) == 0;
+        ok = update_mirror(w, /* pgdata= */ -1) && set_mirror_aside(w, mirror, wal);
     return close_after(wal, close_after(mirror, ok));
 }
 
@@ -386,10 +392,20 @@ bool postgres_wal_move_back(struct postgres_wal *w)
            (w->why->len == why_len && fail_wal(w, "move the WAL back into the volume"));
 }
 
-void postgres_wal_abandon(struct postgres_wal *w)
+static bool is_lost(const struct postgres_wal *w)
 {
-    if (!postgres_wal_is_in_use(w) && !postgres_wal_move_back(w))
-        (void)remove_layout(w);
+    return postgres_wal_is_outside(w) && access(postgres_wal_path(w), F_OK) != 0 && errno == ENOENT;
+}
+
+bool postgres_wal_salvage(struct postgres_wal *w)
+{
+    if (!is_lost(w))
+        return postgres_wal_move_back(w);
+    int mirror = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR);
+
+    return close_after(mirror,
+                       (mirror < 0 || set_mirror_aside(w, mirror, mirror)) && remove_layout(w)) ||
+           fail_wal(w, "keep the rest of the lost WAL");
 }
 
 /* ---- out of the volume ---- */
@@ -445,6 +461,26 @@ static bool create_layout(struct postgres_wal *w, uid_t uid, gid_t gid)
            fail_wal(w, "move the WAL out of the pool");
 }
 
+/* A recovery ends by recycling the segments that it has read, so the mirror gets them first. Without them, only the
+ * window of the backups has a gap, which is no reason to refuse the start. */
+static bool reopen_mirror(const struct postgres_wal *w, int pgdata)
+{
+    struct wal_mirror m = {.source = open(postgres_wal_path(w), DIRECTORY),
+                           .target = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR),
+                           .needed_lsn = postgres_read_redo(pgdata),
+                           .is_continuous = true,
+                           .mem = w->mem};
+    bool keeps_wal = w->layout.keeps_wal && m.source >= 0 && m.target >= 0;
+
+    if (keeps_wal)
+        (void)wal_mirror_update(&m);
+    bool ok = m.target >= 0 && wal_mirror_reopen(m.target, m.needed_lsn, w->mem);
+
+    if (ok && keeps_wal)
+        (void)wal_mirror_add_switched(&m);
+    return close_after(m.source, close_after(m.target, ok));
+}
+
 /* The exchange must be on disk before the first commit. */
 static bool prepare_start(const struct postgres_wal *w)
 {
@@ -452,11 +488,9 @@ static bool prepare_start(const struct postgres_wal *w)
 
     if (pgdata < 0)
         return errno == ENOENT;
-    int mirror = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR);
-    bool ok = mirror >= 0 && wal_mirror_reopen(mirror, postgres_read_redo(pgdata), w->mem) &&
-              postgres_config_remove_all(pgdata, /* in_place= */ false) && syncfs(w->volume) == 0;
-
-    return close_after(pgdata, close_after(mirror, ok));
+    return close_after(pgdata, reopen_mirror(w, pgdata) &&
+                                   postgres_config_remove_all(pgdata, /* in_place= */ false) &&
+                                   syncfs(w->volume) == 0);
 }
 
 bool postgres_wal_move_out(struct postgres_wal *w, const struct postgres_layout *layout, uid_t uid,

@@ -2,6 +2,7 @@
 
 #include "workload/runtime/beneath.h"
 #include "workload/runtime/file_copy.h"
+#include "workload/runtime/wal_records.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -187,7 +188,8 @@ static bool set_length(int fd, off_t length)
     return fstat(fd, &st) == 0 && (st.st_size == length || ftruncate(fd, length) == 0);
 }
 
-static bool copy_pages(int from, int to, uint64_t lsn, uint32_t segment_bytes)
+/* Returns the length of the written part, or -1. */
+static off_t copy_pages(int from, int to, uint64_t lsn, uint32_t segment_bytes)
 {
     static uint8_t chunk[CHUNK_BYTES];
     size_t written = CHUNK_BYTES;
@@ -198,9 +200,9 @@ static bool copy_pages(int from, int to, uint64_t lsn, uint32_t segment_bytes)
 
         written = got > 0 ? count_written(chunk, (size_t)got, lsn + (uint64_t)end) : 0;
         if (got < 0 || !write_changes(to, end, chunk, written))
-            return false;
+            return -1;
     }
-    return set_length(to, end);
+    return end;
 }
 
 /* In a plain pool, snapshots share files by hard links. */
@@ -226,15 +228,15 @@ static bool finish_segment(int dir, int fd, const char *open_name, uint32_t segm
            renameat(dir, open_name, dir, name) == 0;
 }
 
-/* Recycling renames a segment before it is overwritten. */
+/* Recycling renames a segment before it is overwritten. A whole copy then keeps its length, for close_orphans(). */
 static bool mirror_segment(const struct wal_mirror *m, const struct wal_segment *s,
                            uint32_t segment_bytes, bool is_complete)
 {
     struct wal_name name = wal_format_name(s->timeline, s->lsn, segment_bytes, WAL_OPEN);
     int from = beneath_open(m->source, s->file.s, O_RDONLY, BENEATH_NO_LINKS);
     int to = from >= 0 ? open_copy(m, name.s) : -1;
-    bool ok = to >= 0 && copy_pages(from, to, s->lsn, segment_bytes) &&
-              has_entry(m->source, s->file.s) &&
+    off_t end = to >= 0 ? copy_pages(from, to, s->lsn, segment_bytes) : -1;
+    bool ok = end >= 0 && has_entry(m->source, s->file.s) && set_length(to, end) &&
               (!is_complete || finish_segment(m->target, to, name.s, segment_bytes));
 
     if (!ok && errno == ENOENT)
@@ -383,6 +385,30 @@ bool wal_mirror_reopen(int dir, uint64_t lsn, struct arena *mem)
                   : unlinkat(dir, s->file.s, 0)) == 0;
     }
     return ok && fsync(dir) == 0;
+}
+
+static bool ends_with_switch(int dir, const struct wal_segment *s, uint32_t segment_bytes)
+{
+    struct wal_records reader = {.lsn = s->lsn, .segment_bytes = segment_bytes};
+    int fd = beneath_open(dir, s->file.s, O_RDONLY, BENEATH_NO_LINKS);
+    uint8_t page[WAL_PAGE_BYTES];
+
+    while (fd >= 0 && !reader.has_ended && !reader.resume_lsn &&
+           pread(fd, page, sizeof(page), (off_t)(reader.lsn - s->lsn)) == sizeof(page))
+        wal_records_add_page(&reader, page);
+    return close_after(fd, reader.resume_lsn != 0);
+}
+
+bool wal_mirror_add_switched(const struct wal_mirror *m)
+{
+    struct wal_listing all;
+
+    if (!wal_list(&all, m->source, /* suffix= */ NULL, m->mem))
+        return false;
+    size_t count = count_until_last_used(m->source, &all);
+
+    return !count || !ends_with_switch(m->source, &all.items[count - 1], all.segment_bytes) ||
+           mirror_segment(m, &all.items[count - 1], all.segment_bytes, /* is_complete= */ true);
 }
 
 bool wal_mirror_copy_files(const struct wal_mirror *m)

@@ -30,6 +30,9 @@ bool wal_mirror_prune(int dir, uint64_t lsn, struct arena *mem);
 bool wal_mirror_complete(int dir, struct arena *mem);
 /* The reverse. The server may still change the segments from `lsn` on. */
 bool wal_mirror_reopen(int dir, uint64_t lsn, struct arena *mem);
+/* Copies the last segment of a stopped server as a complete one, if it ends with a switch. A recovery would begin the
+ * next one, and recycle this one at once. */
+bool wal_mirror_add_switched(const struct wal_mirror *m);
 /* Fills the empty `target` with whole, durable copies of the files of a pg_wal or a mirror that nothing writes to. */
 bool wal_mirror_copy_files(const struct wal_mirror *m);
 

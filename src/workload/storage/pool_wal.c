@@ -1,11 +1,13 @@
 #include "workload/storage/pool_wal.h"
 
+#include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
 #include "workload/runtime/postgres_wal.h"
 #include "workload/runtime/storage_layout.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -148,25 +150,40 @@ bool pool_wal_snapshot(struct pool *p, const char *live, const char *path, bool 
     return unlock_all(&all, make_draft(&all, p, live, draft)) && install_draft(p, draft, path);
 }
 
+static int compare_parts(const void *a, const void *b)
+{
+    return ulid_compare(&((const struct backup_part *)a)->id, &((const struct backup_part *)b)->id);
+}
+
+/* A copy without a pause may take hours, so it leaves ordinary volumes unlocked. */
+static bool must_lock(struct backup_job *job, const struct backup_part *part, const char *path)
+{
+    return !part->directory.len && backup_job_subvolume(job, part) &&
+           (job->order.pause_ms || postgres_wal_has_layout(path, &job->mem));
+}
+
 bool pool_wal_copy_parts(struct backup_job *job, bool (*copy)(struct backup_job *job))
 {
     const struct backup_order *order = &job->order;
+    struct backup_part *parts = arena_array(&job->mem, order->parts_n + 1, sizeof(*parts));
     struct databases all = {.job = job,
                             .items = arena_array(&job->mem, order->parts_n + 1, sizeof(*all.items)),
                             .names =
                                 arena_array(&job->mem, order->parts_n + 1, sizeof(*all.names))};
     bool ok = true;
 
-    for (const struct backup_part *part = order->parts; ok && part < order->parts + order->parts_n;
-         part++) {
-        if (part->directory.len || !backup_job_subvolume(job, part))
+    for (uint32_t i = 0; i < order->parts_n; i++)
+        parts[i] = order->parts[i];
+    qsort(parts, order->parts_n, sizeof(*parts), compare_parts); /* the order of lock_all() */
+    for (const struct backup_part *part = parts; ok && part < parts + order->parts_n; part++) {
+        const char *path = storage_volume_path(&job->mem, job->data, &part->id, part->directory);
+
+        if (!must_lock(job, part, path))
             continue;
         all.names[all.count] = arena_printf(&job->mem, "%s/" BACKUP_COPY "/" BYTES_FMT,
                                             job->workspace, BYTES_ARG(part->name));
         all.items[all.count] = make_wal(job);
-        ok = postgres_wal_open(
-            &all.items[all.count++],
-            storage_volume_path(&job->mem, job->data, &part->id, part->directory));
+        ok = postgres_wal_open(&all.items[all.count++], path);
     }
     ok = ok && apply_to_all(&all, postgres_wal_update_mirror) && copy(job);
     for (size_t i = 0; ok && i < all.count; i++)
@@ -191,16 +208,15 @@ bool pool_wal_settle(struct backup_job *job, const char *live)
     return run_on_all(job, live, settle_volume);
 }
 
-static bool abandon_volume(struct postgres_wal *w)
+bool pool_wal_salvage_all(struct backup_job *job, const char *live)
 {
-    postgres_wal_abandon(w);
-    buf_reset(w->why);
-    return true;
-}
+    struct backup_entries all = backup_job_list(job, live);
 
-void pool_wal_abandon_all(struct backup_job *job, const char *live)
-{
-    (void)run_on_all(job, live, abandon_volume);
+    for (size_t i = 0; i < all.count; i++) {
+        if (is_named_volume(job, all.items[i].name) && !pool_wal_salvage(job, all.items[i].path))
+            return false;
+    }
+    return true;
 }
 
 /* Takes no lock, because a snapshot would then delay the commits that wait for this. */
@@ -243,22 +259,39 @@ bool pool_wal_delete(struct backup_job *job, const char *live, const struct ulid
 
 /* ---- one volume ---- */
 
-bool pool_wal_move_back(struct backup_job *job, const char *path)
+/* kith-run cannot grow the pool, so the WAL stays outside if the server has left it no room. */
+static void make_room(struct backup_job *job, const struct postgres_wal *w)
 {
-    struct postgres_wal w = make_wal(job);
-    bool ok = !postgres_wal_has_layout(path, &job->mem) ||
-              (postgres_wal_open(&w, path) && postgres_wal_move_back(&w));
+    struct pool pool = {.lock_fd = -1};
 
+    if (w->has_layout && pool_open(&pool, job, /* create= */ false))
+        pool_grow_ahead(&pool, disk_measure_tree(postgres_wal_path(w)).apparent);
+    if (pool.lock_fd >= 0)
+        close(pool.lock_fd);
+    buf_reset(&job->why);
+}
+
+static bool run_on_volume(struct backup_job *job, const char *path,
+                          bool (*step)(struct postgres_wal *w))
+{
+    if (!postgres_wal_has_layout(path, &job->mem))
+        return true;
+    struct postgres_wal w = make_wal(job);
+    bool ok = postgres_wal_open(&w, path);
+
+    if (ok)
+        make_room(job, &w);
+    ok = ok && step(&w);
     postgres_wal_close(&w);
     return ok;
 }
 
-void pool_wal_abandon(struct backup_job *job, const char *path)
+bool pool_wal_move_back(struct backup_job *job, const char *path)
 {
-    struct postgres_wal w = make_wal(job);
+    return run_on_volume(job, path, postgres_wal_move_back);
+}
 
-    if (postgres_wal_has_layout(path, &job->mem) && postgres_wal_open(&w, path))
-        postgres_wal_abandon(&w);
-    postgres_wal_close(&w);
-    buf_reset(&job->why);
+bool pool_wal_salvage(struct backup_job *job, const char *path)
+{
+    return run_on_volume(job, path, postgres_wal_salvage);
 }

@@ -67,7 +67,7 @@ static const struct retained_data *find_entry(struct backup_job *job, const stru
     return NULL;
 }
 
-/* The directory that a service would see. */
+/* Returns the directory that a service would see, or NULL if the WAL of a database cannot return to it. */
 static const char *locate_files(struct backup_job *job, const struct retained_data *entry,
                                 bool is_volume)
 {
@@ -75,9 +75,9 @@ static const char *locate_files(struct backup_job *job, const struct retained_da
 
     if (entry->reason == RETAINED_REASON_STANDBY)
         (void)pool_subvolume_pin(parent_of(job, path));
-    return is_volume && entry->reason != RETAINED_REASON_RESTORE
-               ? join_path(job, path, STORAGE_VOLUME_FILES)
-               : path;
+    if (!is_volume || entry->reason == RETAINED_REASON_RESTORE)
+        return path;
+    return pool_wal_salvage(job, path) ? join_path(job, path, STORAGE_VOLUME_FILES) : NULL;
 }
 
 /* ---- discarding ---- */
@@ -120,9 +120,7 @@ bool retained_prepare_target(struct backup_job *job, const struct data_ref *targ
     if (!path || !retained_check_target(job, target))
         return false;
     lineage_make_parents(path);
-    if (!target->directory.len)
-        pool_wal_abandon(job, path);
-    return target->directory.len || backup_job_mkdir(job, path);
+    return target->directory.len || (pool_wal_salvage(job, path) && backup_job_mkdir(job, path));
 }
 
 /* One volume or data directory of a restore. */
@@ -291,7 +289,7 @@ static bool find_tied_part(struct part *ret, struct backup_job *job, const struc
         if (ulid_equal(&other->origin.id, volume) &&
             strcmp(parent_of(job, make_path(job, other->path)), parent) == 0) {
             ret->source = locate_files(job, other, /* is_volume= */ !ret->target.directory.len);
-            return locate_target(job, ret);
+            return ret->source && locate_target(job, ret);
         }
     }
     return backup_job_fail(
@@ -308,7 +306,7 @@ static bool restore_entry(struct backup_job *job, const struct inventory *all,
     parts[0] = (struct part){.target = order->target,
                              .name = PART,
                              .source = locate_files(job, entry, order->is_volume)};
-    if (!locate_target(job, parts))
+    if (!parts->source || !locate_target(job, parts))
         return false;
     for (uint32_t k = 1; k < count; k++) {
         if (!find_tied_part(&parts[k], job, all, entry, &job->order.pool.volumes[k - 1]))
@@ -340,7 +338,7 @@ static bool create_archive(struct backup_job *job, const char *archive)
         return false;
     const char *files = locate_files(job, entry, job->order.inventory->is_volume);
     bool ok =
-        backup_job_mkdir(job, directory) &&
+        files && backup_job_mkdir(job, directory) &&
         backup_job_check_space(job, directory, disk_measure_tree(files).allocated, "the archive") &&
         run_tool(job, (const char *[]){"tar", "--create", "--sparse", "--numeric-owner", "--xattrs",
                                        "--acls", "--force-local", "--file", draft, "--directory",

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -329,6 +330,75 @@ static void test_only_whole_segments_outlast_their_originals(void **state)
     tear_down(&f);
 }
 
+/* The recovery begins a new segment, and recycles all others before the first update. Round 1 follows a power loss. */
+static void test_the_mirror_has_all_that_a_recovery_recycles(void **state)
+{
+    (void)state;
+    for (int round = 0; round < 2; round++) {
+        struct fixture f;
+
+        set_up(&f, 1);
+        if (round) {
+            start_server(&f, /* keeps_wal= */ true);
+            wal_writer_add(&f.writer, WRITER_SEGMENT);
+            stop_server(&f);
+        }
+        const char *wal = round ? postgres_wal_path(&f.wal) : f.pg_wal;
+
+        wal_writer_switch(&f.writer);
+        wal_writer_run("rm -f %s", wal_writer_path(wal, 2 * WRITER_SEGMENT, "", &f.mem));
+        wal_writer_save(&f.writer, wal, f.redo, f.writer.stream.len, "");
+        start_server(&f, /* keeps_wal= */ true);
+        wal_writer_run("rm %s/00000001*", postgres_wal_path(&f.wal));
+        write_wal(&f, 1000);
+        set_redo(&f, f.writer.stream.len - 1);
+        stop_server(&f);
+        expect_success(&f, postgres_wal_move_back(&f.wal));
+        expect_ordinary(&f, f.volume, 0);
+        tear_down(&f);
+    }
+}
+
+static struct {
+    int lease;
+    const char *segment;
+} recycling;
+
+static void recycle_segment(int signal)
+{
+    (void)signal;
+    (void)unlink(recycling.segment);
+    (void)fcntl(recycling.lease, F_SETLEASE, F_UNLCK);
+}
+
+/* The lease on the copy stops the update just after it has opened the original. */
+static void test_a_switched_segment_outlasts_its_recycling_during_an_update(void **state)
+{
+    (void)state;
+    struct sigaction action = {.sa_handler = recycle_segment, .sa_flags = SA_RESTART};
+    struct fixture f;
+
+    set_up(&f, 1);
+    wal_writer_switch(&f.writer);
+    wal_writer_add(&f.writer, 1000);
+    assert_int_equal(unlink(wal_writer_path(f.pg_wal, 2 * WRITER_SEGMENT, "", &f.mem)), 0);
+    wal_writer_save(&f.writer, f.pg_wal, 0, f.writer.stream.len, "");
+    start_server(&f, /* keeps_wal= */ true);
+    recycling.segment = wal_writer_path(postgres_wal_path(&f.wal), WRITER_SEGMENT, "", &f.mem);
+    recycling.lease = open(wal_writer_path(path_in(&f, f.volume, POSTGRES_WAL_MIRROR),
+                                           WRITER_SEGMENT, WAL_OPEN, &f.mem),
+                           O_RDONLY);
+    assert_int_equal(sigaction(SIGIO, &action, NULL), 0);
+    assert_int_equal(fcntl(recycling.lease, F_SETLEASE, F_RDLCK), 0);
+    expect_success(&f, postgres_wal_update_mirror(&f.wal));
+    assert_int_equal(access(recycling.segment, F_OK), -1);
+    close(recycling.lease);
+    stop_server(&f);
+    expect_success(&f, postgres_wal_move_back(&f.wal));
+    expect_ordinary(&f, f.volume, 0);
+    tear_down(&f);
+}
+
 static void test_a_copy_of_the_files_is_sealed_twice(void **state)
 {
     (void)state;
@@ -363,6 +433,26 @@ static void test_lost_wal_is_not_replaced(void **state)
     assert_false(postgres_wal_move_back(&f.wal));
     assert_false(postgres_wal_move_out(&f.wal, &layout, getuid(), getgid(), &f.lock));
     wal_writer_run("test -L %s", f.pg_wal);
+    tear_down(&f);
+}
+
+/* A mirror that cannot be written stands for a full pool. */
+static void test_only_lost_wal_is_given_up(void **state)
+{
+    (void)state;
+    struct fixture f;
+
+    set_up(&f, 1);
+    set_redo(&f, 100);
+    start_server(&f, /* keeps_wal= */ false);
+    stop_server(&f);
+    wal_writer_run("cd %s; mv wal mirror; touch wal", f.volume);
+    assert_false(postgres_wal_salvage(&f.wal));
+    assert_true(wal_writer_matches(&f.writer, postgres_wal_path(&f.wal), 0, f.writer.stream.len));
+    wal_writer_run("cd %s; rm -r wal %s/data/_wal; mv mirror wal", f.volume, f.top);
+    expect_success(&f, postgres_wal_salvage(&f.wal));
+    wal_writer_run("cd %s; test \"$(ls)\" = data && mv data/pg_wal.* ../kept", f.volume);
+    assert_true(wal_writer_matches(&f.writer, path_in(&f, f.top, "kept"), 0, WRITER_SEGMENT));
     tear_down(&f);
 }
 
@@ -428,6 +518,8 @@ static void test_the_last_gate_counts(void **state)
     assert_true(postgres_config_add(pgdata, POSTGRES_LINE_GATE, "two"));
     assert_true(postgres_config_has_gate(pgdata, "two", &text));
     assert_string_equal(buf_cstr(&text), USERS_SETTINGS "synchronous_standby_names = 'kith_two'\n");
+    buf_reset(&text);
+    assert_true(postgres_config_has_gate(pgdata, /* session= */ NULL, &text));
     wal_writer_run("echo \"synchronous_standby_names = ''\" >>%s/" POSTGRES_AUTO_CONF, f.pgdata);
     buf_reset(&text);
     assert_false(postgres_config_has_gate(pgdata, "two", &text));
@@ -446,8 +538,11 @@ int main(void)
         cmocka_unit_test(test_a_snapshot_that_lacks_a_recycled_segment_fails),
         cmocka_unit_test(test_recycled_segments_are_not_archived_again),
         cmocka_unit_test(test_only_whole_segments_outlast_their_originals),
+        cmocka_unit_test(test_the_mirror_has_all_that_a_recovery_recycles),
+        cmocka_unit_test(test_a_switched_segment_outlasts_its_recycling_during_an_update),
         cmocka_unit_test(test_a_copy_of_the_files_is_sealed_twice),
         cmocka_unit_test(test_lost_wal_is_not_replaced),
+        cmocka_unit_test(test_only_lost_wal_is_given_up),
         cmocka_unit_test(test_the_wal_of_a_moved_data_directory_is_kept),
         cmocka_unit_test(test_a_replication_slot_keeps_its_segments),
         cmocka_unit_test(test_links_in_the_data_directory_are_not_followed),
