@@ -32,11 +32,16 @@
 #define READY_POLL_US   (100 * KITH_MS)
 #define SQL_TIMEOUT     (1 * KITH_MIN)
 #define BARRIER_TIMEOUT (1 * KITH_HOUR)
-#define RELOAD_ATTEMPTS 20
-#define WATCH_POLL_MS   200 /* without a pidfd or inotify */
-#define SMALL_FILE_MAX  ((size_t)64 << 10)
-#define TABLESPACES     "pg_tblspc"
-#define SENDER_TITLE    "walsender " POSTGRES_ROLE " "
+/* The check of the settings during a session. Commits that wait for a dead standby may wait for it too. */
+#define RECHECK_TIMEOUT  (2 * KITH_SEC)
+#define RECHECK_SOONEST  (1 * KITH_SEC)
+#define RECHECK_RETRY    (10 * KITH_SEC)
+#define RECHECK_INTERVAL (1 * KITH_MIN)
+#define RELOAD_ATTEMPTS  20
+#define WATCH_POLL_MS    200 /* without a pidfd or inotify */
+#define SMALL_FILE_MAX   ((size_t)64 << 10)
+#define TABLESPACES      "pg_tblspc"
+#define SENDER_TITLE     "walsender " POSTGRES_ROLE " "
 
 struct server {
     struct pool_set *set;
@@ -282,8 +287,36 @@ static bool check_wal_location(struct server *v)
                                    "does not support");
 }
 
-/* Prints the refused settings, and whether the server keeps too little WAL. */
-static const char check_sql[] =
+/* A rename over a file removes any mount on it, also in the container. The server's directory is PGDATA. */
+static bool has_mounted_rules(struct server *v)
+{
+    struct process postmaster;
+    struct stat own, seen;
+
+    if (!open_postmaster(v, &postmaster))
+        return true;
+    bool differs =
+        fstatat(v->pgdata, POSTGRES_HBA_FILE, &own, AT_SYMLINK_NOFOLLOW) == 0 &&
+        lstat(arena_printf(v->mem, "/proc/%d/cwd/" POSTGRES_HBA_FILE, (int)postmaster.pid),
+              &seen) == 0 &&
+        (own.st_dev != seen.st_dev || own.st_ino != seen.st_ino);
+
+    process_close(&postmaster);
+    return differs;
+}
+
+/* An ALTER SYSTEM that overlaps the removal of a gate writes it back. */
+static bool remove_stale_gate(struct server *v)
+{
+    struct buf config = {0};
+    bool has_gate = postgres_config_has_gate(v->pgdata, /* session= */ NULL, &config);
+
+    buf_deinit(&config);
+    return !has_gate || remove_gate(v);
+}
+
+/* Prints the refused settings. */
+static const char settings_sql[] =
     "select coalesce(string_agg(name || '=' || setting, ' '), '') as refused from pg_settings\n"
     "where (name, setting) = ('wal_level', 'minimal')\n"
     "   or name = 'server_version' and current_setting('server_version_num')::int < 130000\n"
@@ -292,8 +325,11 @@ static const char check_sql[] =
     "      or name = 'synchronous_standby_names' and (source = 'command line'\n"
     "         or setting <> '' and not starts_with(setting, '" POSTGRES_RECEIVER_PREFIX "')))\n"
     "\\gset\n"
+    "select :'refused';\n";
+
+/* Follows settings_sql. Prints whether the server keeps too little WAL. */
+static const char check_sql[] =
     "select :'refused' = '' as fits, now() + '5 min' as expiry \\gset\n"
-    "select :'refused';\n"
     "\\if :fits\n"
     "select setting::int < :keep_mb from pg_settings where name = 'wal_keep_size';\n"
     "set synchronous_commit = local;\n"
@@ -304,28 +340,34 @@ static const char check_sql[] =
     "\\endif\n"
     "\\endif\n";
 
+static bool refuse_settings(struct server *v, const char *refused)
+{
+    return backup_job_fail(v->job, "data.sync cannot work with %s", refused);
+}
+
 static bool check_server(struct server *v)
 {
     bool admits = !ulid_is_zero(&v->offer->session);
     char *password = arena_alloc(v->mem, 33);
     uint8_t random[16];
 
-    if (!await_ready(v) || !check_wal_location(v))
+    if (!await_ready(v) || !remove_stale_gate(v) || !check_wal_location(v))
         return false;
     randombytes_buf(random, sizeof(random));
     sodium_bin2hex(password, 33, random, sizeof(random));
-    const char *output = run_sql(
-        v,
-        arena_printf(v->mem, "\\set admits %s\n\\set password %s\n\\set keep_mb %d\n%s",
-                     admits ? "true" : "false", password, POSTGRES_WAL_KEEP_MB - 1, check_sql),
-        SQL_TIMEOUT);
+    const char *output =
+        run_sql(v,
+                arena_printf(v->mem, "\\set admits %s\n\\set password %s\n\\set keep_mb %d\n%s%s",
+                             admits ? "true" : "false", password, POSTGRES_WAL_KEEP_MB - 1,
+                             settings_sql, check_sql),
+                SQL_TIMEOUT);
 
     if (!output)
         return false;
     if (*output != '\n')
-        return backup_job_fail(v->job, "data.sync cannot work with %s", output);
+        return refuse_settings(v, output);
     if ((output[1] == 't' && !add_line(v, POSTGRES_LINE_WAL_KEEP, /* session= */ NULL)) ||
-        (admits && !add_line(v, POSTGRES_LINE_HBA, /* session= */ NULL)))
+        (admits && !has_mounted_rules(v) && !add_line(v, POSTGRES_LINE_HBA, /* session= */ NULL)))
         return false;
     reload_config(v);
     v->set->result.sync.offer =
@@ -422,36 +464,88 @@ static bool is_config_unchanged(struct server *v, const struct buf *original)
     return same;
 }
 
+struct watch {
+    struct process sender;
+    struct buf config;
+    int changes; /* inotify: of the files */
+    int reloads; /* inotify: the server reads POSTGRES_AUTO_CONF at each reload, whichever file has changed */
+    bool polls;
+    kith_time checked_us, check_us;
+};
+
+static bool drain_events(int inotify)
+{
+    char events[4096];
+    bool has_events = false;
+
+    while (read(inotify, events, sizeof(events)) > 0)
+        has_events = true;
+    return has_events;
+}
+
+static bool add_watch(struct server *v, int inotify, const char *name, uint32_t mask)
+{
+    return inotify_add_watch(inotify, arena_printf(v->mem, "/proc/self/fd/%d/%s", v->pgdata, name),
+                             mask | IN_DONT_FOLLOW) >= 0;
+}
+
+/* A server that does not respond has not changed its settings. The arena is its own, since a watch runs for months. */
+static bool recheck_settings(const struct server *v, struct watch *w)
+{
+    struct arena mem = {0};
+    struct server once = *v;
+
+    once.mem = &mem;
+    (void)add_watch(&once, w->reloads, POSTGRES_AUTO_CONF,
+                    IN_CLOSE_NOWRITE); /* it may be a new file */
+    read_pid_file(&once);
+    const char *refused =
+        run_sql(&once, arena_printf(&mem, "\\set admits true\n%s", settings_sql), RECHECK_TIMEOUT);
+    bool ok = !refused || !*refused || refuse_settings(&once, refused);
+
+    w->checked_us = clock_now_us();
+    w->check_us = w->checked_us + (refused ? RECHECK_INTERVAL : RECHECK_RETRY);
+    arena_deinit(&mem);
+    return ok;
+}
+
+static void await_change(struct watch *w)
+{
+    struct pollfd fds[] = {{.fd = w->sender.pidfd, .events = POLLIN},
+                           {.fd = w->changes, .events = POLLIN},
+                           {.fd = w->reloads, .events = POLLIN}};
+    kith_time left_us = kith_time_max(w->check_us - clock_now_us(), 0);
+
+    (void)poll(fds, 3, w->polls ? WATCH_POLL_MS : (int)(left_us / KITH_MS) + 1);
+    if (drain_events(w->changes) || fds[2].revents)
+        w->check_us = w->checked_us + RECHECK_SOONEST;
+}
+
 /* After ALTER SYSTEM, a new admission checks the settings again. It always returns the reason. */
 static bool watch_sender(struct server *v)
 {
-    struct process sender;
-    struct buf config = {0};
-    char events[4096];
-    int changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    struct watch w = {.changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK),
+                      .reloads = inotify_init1(IN_CLOEXEC | IN_NONBLOCK)};
+    bool ok = true;
 
-    if (!open_pgdata(v) || !open_process(v, v->offer->sender, &sender) || !is_sender(v, sender.pid))
+    if (!open_pgdata(v) || !open_process(v, v->offer->sender, &w.sender) ||
+        !is_sender(v, w.sender.pid))
         return backup_job_fail(v->job, "the connection to the standby has ended");
-    bool polls =
-        sender.pidfd < 0 ||
-        inotify_add_watch(changes, arena_printf(v->mem, "/proc/self/fd/%d", v->pgdata),
-                          IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE) < 0 ||
-        inotify_add_watch(changes, arena_printf(v->mem, "/proc/self/fd/%d/" TABLESPACES, v->pgdata),
-                          IN_CREATE | IN_DONT_FOLLOW) < 0;
-
-    (void)read_config(v, &config);
-    while (!process_has_exited(&sender) && is_config_unchanged(v, &config)) {
-        struct pollfd fds[] = {{.fd = sender.pidfd, .events = POLLIN},
-                               {.fd = changes, .events = POLLIN}};
-
-        (void)poll(fds, 2, polls ? WATCH_POLL_MS : -1);
-        while (read(changes, events, sizeof(events)) > 0)
-            continue;
+    w.polls = w.sender.pidfd < 0 ||
+              !add_watch(v, w.changes, ".", IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE) ||
+              !add_watch(v, w.changes, TABLESPACES, IN_CREATE);
+    (void)read_config(v, &w.config);
+    while (ok && !process_has_exited(&w.sender) && is_config_unchanged(v, &w.config)) {
+        (void)drain_events(w.reloads); /* of that reading */
+        if (clock_now_us() >= w.check_us)
+            ok = recheck_settings(v, &w);
+        if (ok)
+            await_change(&w);
     }
-    buf_deinit(&config);
-    return backup_job_fail(v->job, process_has_exited(&sender)
-                                       ? "the connection to the standby has ended"
-                                       : "its settings or its tablespaces have changed");
+    buf_deinit(&w.config);
+    return ok && backup_job_fail(v->job, process_has_exited(&w.sender)
+                                             ? "the connection to the standby has ended"
+                                             : "its settings or its tablespaces have changed");
 }
 
 bool sync_server_run(struct pool_set *s)

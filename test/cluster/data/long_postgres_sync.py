@@ -3,6 +3,7 @@
 
 Each step begins and ends with three working servers and a protected database. `plain` uses pools without btrfs.
 """
+import concurrent.futures
 import contextlib
 import os
 import sys
@@ -11,6 +12,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from sync_lab import MOUNT_POINTS, PASSWORD, VOLUME, Client, enter_namespaces, psycopg2, run_steps, started_shop  # noqa: E402
 
 from cluster import expect, expect_in, expect_not_in, finish, wait  # noqa: E402
+
+RULE = "host replication kith_copy all scram-sha-256"
 
 
 def begin(shop):
@@ -29,6 +32,10 @@ def await_takeover(shop, standby):
 def list_retained(shop):
     """Without the older snapshots that each standby keeps."""
     return [entry for entry in shop.hosts.query("volume", "retained") if entry["reason"] != "standby"]
+
+
+def run_in_container(shop, script):
+    return shop.hosts.kith("exec", "shop-db", "--", "sh", "-ec", script)
 
 
 def session_of(client):
@@ -274,6 +281,49 @@ def unsuitable_settings_are_refused(shop):
     shop.settle(client)
 
 
+def a_reloaded_file_ends_the_protection(shop):
+    """Kith sees a weaker setting in any file. A gate that ALTER SYSTEM writes back then stalls no commit."""
+    _, _, _, client = begin(shop)
+    run_in_container(shop, "echo synchronous_commit = off >>$PGDATA/postgresql.conf")
+    client.administer("SELECT pg_reload_conf()")
+    wait("the reason", lambda: "synchronous_commit=off" in shop.volume()["problem"], 30, 0.5)
+    client.administer("ALTER SYSTEM SET synchronous_standby_names = 'kith_stale'", "SELECT pg_reload_conf()")
+    wait("the stale gate's removal", lambda: "kith_stale" not in run_in_container(shop, "cat $PGDATA/postgresql.auto.conf"), 60, 0.5)
+    run_in_container(shop, "sed -i '$d' $PGDATA/postgresql.conf; su postgres -c \"$(command -v pg_ctl) reload\"")
+    shop.await_protection()
+    shop.settle(client)
+
+
+def mounted_rules_stay_in_effect(shop):
+    """Kith does not edit a pg_hba.conf that is a mount, and names the rule that it needs. Other such mounts are refused."""
+    pgdata, rules = run_in_container(shop, "echo $PGDATA").strip(), "local all all trust\nhost all postgres all scram-sha-256\n"
+    data, file = f"rows:{MOUNT_POINTS[shop.version]}", shop.hosts.directory / "rules.conf"
+    file.write_text(rules)
+    expect_in("a mounted pg_wal", "cannot work with a mount at", shop.refusal(
+        "deploy", "-f", shop.write_project(volumes=[data], tmpfs=[f"{pgdata}/pg_wal"])))
+    for text, is_protected in ((rules, False), (rules + RULE + "\n", True)):
+        file.write_text(text)
+        shop.deploy(volumes=[data, f"./rules.conf:{pgdata}/pg_hba.conf"])
+        wait("the outcome", shop.await_protection if is_protected else lambda: RULE in shop.volume()["problem"], 120, 0.5)
+        expect("the rules", run_in_container(shop, "cat $PGDATA/pg_hba.conf"), text)
+    shop.deploy()
+
+
+def a_one_off_container_ends_the_protection_at_rest(shop):
+    """It may run a server of its own, whose commits reach the standby only with a pass."""
+    home, _, _ = shop.await_protection()
+    shop.hosts.kith("stop", "shop-db", "--wait")
+    wait("the protection at rest", lambda: shop.volume()["sync"]["protected"], 60, 0.5)
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        one_off = threads.submit(shop.hosts.kith, "run", "shop-db", "--", "sh", "-c",
+                                 "for n in $(seq 600); do rm $PGDATA/stop 2>/dev/null && break; sleep 0.2; done")
+        wait("its end", lambda: not shop.volume()["sync"]["protected"], 60, 0.5)
+        (shop.pgdata(home) / "stop").touch()
+        one_off.result()
+    wait("its return", lambda: shop.volume()["sync"]["protected"], 60, 0.5)
+    shop.hosts.kith("start", "shop-db")
+
+
 def removing_the_key_puts_everything_back(shop):
     """Without the key, the volume is an ordinary data directory. With it, the WAL moves out again."""
     home, standby, _, client = begin(shop)
@@ -307,7 +357,8 @@ STEPS = [the_deploy_returns_with_a_protected_database, the_home_loses_power, the
          the_disk_of_the_home_fails, a_session_outlives_restarts_of_kithd, waiting_clients_hold_every_connection, the_gate_is_reset,
          a_link_is_cut_during_an_admission, the_home_dies_before_an_admission, a_weaker_commit_does_not_wait,
          a_new_tablespace_reaches_the_standby, a_move_and_a_release_end_protected, both_hosts_lose_power,
-         a_forced_promotion_states_its_loss, unsuitable_settings_are_refused, removing_the_key_puts_everything_back,
+         a_forced_promotion_states_its_loss, unsuitable_settings_are_refused, a_reloaded_file_ends_the_protection,
+         mounted_rules_stay_in_effect, a_one_off_container_ends_the_protection_at_rest, removing_the_key_puts_everything_back,
          a_pgdata_of_its_own]
 
 

@@ -414,7 +414,8 @@ static void reconcile_set(struct home_ctx *x)
     } while (h->phase != before);
 }
 
-/* Without such a service, any writer may be the database. */
+/* Without such a service, any writer may be the database. A container of `kith run` can start a server of its own,
+ * whose commits wait for no standby, so it ends the protection at rest as a start does. */
 static void find_server(struct home_ctx *x)
 {
     const struct catalog *c = &x->w->context->catalog;
@@ -429,11 +430,13 @@ static void find_server(struct home_ctx *x)
         bool is_database = spec_syncs_postgres(i->spec) || !s || ulid_equal(&s->id, &i->service);
         bool mounts_set = false;
 
-        if (!is_database || !i->spec)
+        if (!i->spec || !(is_database || i->spec->container.attached))
             continue;
         COPY_SET_FOREACH(v, x->w, x->first)
         mounts_set |= spec_mounts_volume(i->spec, v->name);
-        if (mounts_set && has_process && (!x->server || spec_syncs_postgres(i->spec)))
+        if (mounts_set && has_process && !is_database)
+            x->wants_start = true;
+        else if (mounts_set && has_process && (!x->server || spec_syncs_postgres(i->spec)))
             x->server = i;
         x->wants_start |=
             mounts_set && !has_process && i->awaits_clearance && i->state == INSTANCE_STATE_PENDING;
