@@ -157,15 +157,29 @@ static size_t merge_periods(struct restore_window *all, size_t count)
     return merged;
 }
 
+static bool have_same_parts(const struct restic_snapshot *a, const struct restic_snapshot *b)
+{
+    bool same = a->parts_n == b->parts_n;
+
+    for (uint32_t i = 0; same && i < a->parts_n; i++)
+        same = restic_find_part(b, a->parts[i].name);
+    return same;
+}
+
 void wal_chain_list_windows(struct wal_status *ret, const struct wal_chain *chain, uint32_t catalog,
                             struct arena *mem)
 {
     struct restore_window *windows = arena_array(mem, chain->count + 1, sizeof(*windows));
+    const struct restic_snapshot *last = NULL;
     size_t count = 0;
 
-    for (size_t i = 0; i < chain->count; i++) {
-        if (chain->links[i].parent && chain->links[i].mark.catalog == catalog)
-            windows[count++] = chain->links[i].period;
+    for (size_t i = chain->count; !last && i-- > 0;)
+        last = chain->links[i].is_tail ? NULL : chain->links[i].snapshot;
+    for (const struct wal_link *link = chain->links; last && link < chain->links + chain->count;
+         link++) {
+        if (link->parent && link->mark.catalog == catalog &&
+            have_same_parts(link->parent->snapshot, last))
+            windows[count++] = link->period;
     }
     count = merge_periods(windows, count);
     ret->windows_n =

@@ -51,7 +51,8 @@ const struct wal_link *wal_chain_find_time(const struct wal_chain *chain, int64_
 /* Returns the latest time that this backup is the parent for, or 0. */
 int64_t wal_chain_find_reach(const struct wal_chain *chain, const struct wal_link *backup);
 /* Sets the windows of *ret to the newest periods that wal_chain_find_time() covers. It leaves out the backups of other
- * major versions than that of `catalog`, which the service's image cannot replay. */
+ * major versions than that of `catalog`, which the service's image cannot replay, and those with other parts than the
+ * last one. */
 void wal_chain_list_windows(struct wal_status *ret, const struct wal_chain *chain, uint32_t catalog,
                             struct arena *mem);
 /* Returns how many of the host's last snapshots must stay for a window from this time on. */

@@ -140,16 +140,35 @@ static bool note_replacement(const struct context *c, const struct turn *t,
     return true;
 }
 
+/* A backup restores only into a service with the same parts. */
+static bool note_parts(const struct watched_slot *slot)
+{
+    struct wal_status *wal = &slot->status->wal;
+    uint64_t parts = 1;
+
+    for (uint32_t k = 0; k < slot->scope->parts_n; k++)
+        parts += hash64(slot->scope->parts[k].name);
+    if (!wal->mark.time_ms || wal->parts == parts)
+        return false;
+    if (wal->parts) {
+        wal->state = WAL_STATE_BROKEN;
+        wal->windows_n = 0;
+    }
+    wal->parts = parts;
+    return true;
+}
+
 bool wal_watch_update(struct wal_watches *all, struct local_instances *locals, struct context *c,
                       struct turn *t, const struct watched_slot *slot)
 {
     const struct service_spec *spec = serving_spec(&c->catalog, slot->service);
     const struct local_instance *server =
         spec_syncs_postgres(spec) ? find_server(locals, slot->service) : NULL;
-    bool is_replaced = spec->backup && note_replacement(c, t, slot);
+    bool has_changed = spec->backup && note_replacement(c, t, slot);
 
     if (!server)
-        return is_replaced;
+        return has_changed;
+    has_changed |= spec->backup && note_parts(slot);
     struct wal_watch *w = get_or_add_watch(all, &slot->service->id);
     /* The first backup is due anyway, and the task must keep the WAL while that runs. */
     enum wal_state state = slot->status->saved_ms ? slot->status->wal.state : WAL_STATE_BROKEN;
@@ -168,7 +187,7 @@ bool wal_watch_update(struct wal_watches *all, struct local_instances *locals, s
     if (hash != w->inputs_hash || (w->retry_us && t->now_us >= w->retry_us))
         start_task(w, c, t, &order);
     w->inputs_hash = hash;
-    return is_replaced || (spec->backup && take_finding(w, t, slot));
+    return has_changed || (spec->backup && take_finding(w, t, slot));
 }
 
 void wal_watch_end_tick(struct wal_watches *all, struct turn *t)

@@ -6,7 +6,8 @@
  * the slot's status, where it makes a backup due (catalog/backup_rows.h). A gap also ends the window.
  *
  * The restore of a snapshot or of retained data counts as a gap. Such data may still continue the last backup, so the
- * status also gets the time, from which the next backup tells which commits are missing.
+ * status also gets the time, from which the next backup tells which commits are missing. A change of the service's
+ * volumes counts as a gap too.
  *
  * The task starts again with each start of the server, because the data may have another history by then, and with each
  * backup. For a service that has lost its `backup`, it only lets the volume drop the WAL.

@@ -206,6 +206,24 @@ static void run_model(struct model *m, struct rng *rng)
     }
 }
 
+static void test_backups_with_other_volumes_give_no_window(void **state)
+{
+    (void)state;
+    const struct backup_part parts[] = {{.name = bytes_str("volume-rows")},
+                                        {.name = bytes_str("volume-files")}};
+    struct repository r = {0};
+
+    for (int64_t k = 0; k < 4; k++) {
+        add(&r, "slot-0", 10 * k, 10 * k + 10, 1, CATALOG);
+        r.items[k].parts = parts;
+        r.items[k].parts_n = k < 2 ? 1 : 2;
+    }
+    struct wal_status status = list_windows(&r);
+
+    assert_true(status.windows_n == 1 && status.windows->from_ms == 30);
+    arena_deinit(&r.mem);
+}
+
 static void test_exactly_the_shown_times_restore_their_own_history(void **state)
 {
     (void)state;
@@ -273,6 +291,7 @@ int main(void)
         cmocka_unit_test(test_a_tail_wins_over_a_later_history_and_is_no_parent),
         cmocka_unit_test(test_discarded_commits_leave_a_hole),
         cmocka_unit_test(test_only_the_newest_windows_of_this_major_version_are_shown),
+        cmocka_unit_test(test_backups_with_other_volumes_give_no_window),
         cmocka_unit_test(test_exactly_the_shown_times_restore_their_own_history),
         cmocka_unit_test(test_the_needed_backups_keep_the_window_whole),
     };

@@ -142,6 +142,18 @@ static void the_restore_of_a_snapshot_begins_a_new_window(void **state)
     cluster_free(w);
 }
 
+static void another_volume_begins_a_new_window(void **state)
+{
+    (void)state;
+    struct world *w = with_database(WITH_BOTH);
+    int64_t before_ms = now_ms(w);
+
+    deploy(w, "db", "ab", WITH_BOTH);
+    world_pass(w, EARLY);
+    assert_true(info_of(w, "db")->window_is_open && info_of(w, "db")->saved_ms > before_ms);
+    cluster_free(w);
+}
+
 static void much_wal_brings_one_backup_forward(void **state)
 {
     (void)state;
@@ -230,6 +242,7 @@ int main(void)
         cmocka_unit_test(the_window_ends_now_while_the_host_has_all_wal),
         cmocka_unit_test(a_gap_closes_the_window_until_an_early_backup),
         cmocka_unit_test(the_restore_of_a_snapshot_begins_a_new_window),
+        cmocka_unit_test(another_volume_begins_a_new_window),
         cmocka_unit_test(much_wal_brings_one_backup_forward),
         cmocka_unit_test(the_watch_follows_the_keys_and_outlasts_failures),
         cmocka_unit_test(only_a_time_and_the_key_cause_a_replay),
