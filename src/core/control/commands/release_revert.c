@@ -162,7 +162,9 @@ static bool keeps_new_version(struct cmd_txn *cmd, const struct release_row *r,
         return true;
     if (e->on_rollback == ON_ROLLBACK_REVERT)
         return false;
-    if (s->row.migrates_for)
+    /* The upgrade may be from an earlier release that has failed too. The previous version has older data. */
+    if (s->row.migrates_for ||
+        (s->has_verdict && data_upgrade_of(cmd->turn->state, &s->id, &s->row.spec)))
         return true;
     /* A database that fails after it has been healthy has opened its data, like one that has not failed. */
     if ((bytes_equal(r->failed_service, e->name) && !s->has_verdict) ||

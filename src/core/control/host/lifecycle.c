@@ -99,6 +99,10 @@ static void start_process(struct context *c, struct turn *t, struct local_instan
                                                    .keeps_wal = i->spec->backup != NULL};
     i->launch.upgrade =
         data_upgrade_make_options(t->state, &i->service, &i->spec_id, i->spec, &i->launch_mem);
+    /* Other data are from a later restore, and must not silently give way to retained ones. */
+    if (i->launch.upgrade.action == DATA_UPGRADE_RESTORE &&
+        ulid_equal(&i->healthy_spec, &i->spec_id))
+        i->launch.upgrade.action = DATA_UPGRADE_NONE;
     fencing_prepare_start(c, i);
     i->values_hash = spec_vars_hash(&c->catalog, i->spec);
     i->secrets_version = secret_versions_newest(t->state, i->spec);

@@ -187,6 +187,13 @@ static void another_failure_leaves_the_database_upgraded(void **state)
     world_pass(w, APP_SETTLE);
     expect_image(w, "pg:18");
     assert_int_equal(runner.starts, 2);
+
+    runner.data = "env: {TUNED: 'yes'},";
+    deploy(w, 18, "", "crash");
+    world_pass(w, 10 * KITH_MIN);
+    assert_int_equal(app_stage(w), RELEASE_STAGE_FAILED);
+    expect_image(w, "pg:18");
+    assert_false(runner.started.follows_failure);
     world_free(w);
 }
 
@@ -207,6 +214,9 @@ static void a_rollback_with_data_needs_no_snapshot_after_an_upgrade(void **state
     world_pass(w, APP_SETTLE);
     expect_image(w, "pg:16");
     assert_int_equal(runner.started.action, DATA_UPGRADE_RESTORE);
+    world_change(w, 0, COMMAND_KIND_RESTART, "app-db", /* count= */ 0, /* cascade= */ false);
+    world_pass(w, APP_SETTLE);
+    assert_false(runner.started.action || runner.started.follows_failure);
     world_free(w);
 }
 
