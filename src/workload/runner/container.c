@@ -232,6 +232,7 @@ static int prepare_postgres(const struct start *s, struct container_plan *plan)
     struct postgres_upgrade upgrade = {.container = {s->intent, s->run->secrets, plan->image},
                                        .image = &s->run->image,
                                        .plan = plan,
+                                       .files = &s->run->files->all,
                                        .fetch = &s->fetch,
                                        .data = s->data,
                                        .bundle = s->run->dir,

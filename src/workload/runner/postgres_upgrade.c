@@ -1,6 +1,7 @@
 #include "workload/runner/postgres_upgrade.h"
 
 #include "core/wire/image_reference.h"
+#include "core/wire/mount_traits.h"
 #include "lib/base/postgres_names.h"
 #include "workload/runner/child.h"
 #include "workload/runner/once.h"
@@ -11,6 +12,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -24,6 +26,8 @@
 #define SHARED_MOUNT "/.kith/upgrade"
 #define SCRIPT       "postgres_upgrade.sh"
 #define ERRORS       "upgrade-errors" /* in the bundle */
+#define PASSWD       "upgrade-passwd" /* in the bundle */
+#define FILE_MODE    0644
 
 extern const char postgres_upgrade_script[];
 
@@ -92,20 +96,37 @@ static const char *shared_path(const struct server *s)
     return arena_printf(s->u->mem, "%s/upgrade", s->u->bundle);
 }
 
-static bool write_shared(const struct server *s, const char *name, const char *content)
+static bool write_file(const struct server *s, const char *directory, const char *name,
+                       struct bytes content, mode_t mode)
 {
-    return rundir_write(shared_path(s), name, bytes_str(content), /* sync= */ false) == 0 &&
-           chmod(arena_printf(s->u->mem, "%s/%s", shared_path(s), name), 0644) == 0;
+    const char *path = arena_printf(s->u->mem, "%s/%s", directory, name);
+
+    return rundir_write(directory, name, content, /* sync= */ false) == 0 &&
+           chown(path, s->decision.uid, s->decision.gid) == 0 && chmod(path, mode) == 0;
 }
 
-/* Both run as the owner of the data. PostgreSQL needs a name for that user, which an image may lack. */
-static bool make_shared_directory(const struct server *s)
+static const char *make_file_name(const struct server *s, uint32_t index)
+{
+    return arena_printf(s->u->mem, "upgrade-file-%" PRIu32, index);
+}
+
+/* Both containers run as the owner of the data. PostgreSQL needs a name for that user, which an image may lack. No
+ * source of a mount is in the shared directory, where one container could make it a link before the other starts. */
+static bool write_files(const struct server *s)
 {
     const struct postgres_decision *d = &s->decision;
+    const char *user = arena_printf(s->u->mem, "postgres:x:%u:%u::/:/bin/sh\n", d->uid, d->gid);
 
-    return mkdir(shared_path(s), 0700) == 0 && write_shared(s, SCRIPT, postgres_upgrade_script) &&
-           write_shared(s, "passwd",
-                        arena_printf(s->u->mem, "postgres:x:%u:%u::/:/bin/sh\n", d->uid, d->gid)) &&
+    for (uint32_t i = 0; i < s->u->files->files_n; i++) {
+        const struct file_spec *file = &s->u->files->files[i];
+
+        if (!write_file(s, s->u->bundle, make_file_name(s, i), file->text,
+                        file->mode ? file->mode : FILE_MODE))
+            return false;
+    }
+    return write_file(s, s->u->bundle, PASSWD, bytes_str(user), FILE_MODE) &&
+           mkdir(shared_path(s), 0700) == 0 &&
+           write_file(s, shared_path(s), SCRIPT, bytes_str(postgres_upgrade_script), FILE_MODE) &&
            chown(shared_path(s), d->uid, d->gid) == 0;
 }
 
@@ -118,11 +139,29 @@ static struct mount_spec make_bind_mount(struct bytes target, const char *source
                                .must_exist = true};
 }
 
+static bool is_covered(const struct container_spec *spec, struct bytes path)
+{
+    for (uint32_t i = 0; i < spec->mounts_n; i++) {
+        if (mount_path_is_within(spec->mounts[i].target, path))
+            return true;
+    }
+    return false;
+}
+
+static void add_bundle_file(const struct server *s, struct container_spec *spec,
+                            struct mount_spec *all, struct bytes target, const char *name)
+{
+    if (!is_covered(spec, target))
+        all[spec->mounts_n++] = make_bind_mount(
+            target, arena_printf(s->u->mem, "%s/%s", s->u->bundle, name), /* read_only= */ true);
+}
+
 /* The configuration may refer to any of the service's files, but only the mount with the data is writable. */
 static void add_mounts(const struct server *s, struct container_spec *spec)
 {
     const struct container_plan *plan = s->u->plan;
-    struct mount_spec *all = arena_array(s->u->mem, plan->mounts_n + 2, sizeof(*all));
+    struct mount_spec *all =
+        arena_array(s->u->mem, plan->mounts_n + s->u->files->files_n + 2, sizeof(*all));
 
     spec->mounts = all;
     for (const struct container_mount *m = plan->mounts; m < plan->mounts + plan->mounts_n; m++) {
@@ -134,9 +173,9 @@ static void add_mounts(const struct server *s, struct container_spec *spec)
     }
     all[spec->mounts_n++] =
         make_bind_mount(bytes_str(SHARED_MOUNT), shared_path(s), /* read_only= */ false);
-    all[spec->mounts_n++] = make_bind_mount(bytes_str("/etc/passwd"),
-                                            arena_printf(s->u->mem, "%s/passwd", shared_path(s)),
-                                            /* read_only= */ true);
+    add_bundle_file(s, spec, all, bytes_str("/etc/passwd"), PASSWD);
+    for (uint32_t i = 0; i < s->u->files->files_n; i++)
+        add_bundle_file(s, spec, all, s->u->files->files[i].path, make_file_name(s, i));
 }
 
 static void set_command(const struct server *s, struct run_intent *intent, const char *role)
@@ -157,6 +196,7 @@ static void set_command(const struct server *s, struct run_intent *intent, const
 
 static struct run_intent make_intent(const struct server *s, bool is_previous)
 {
+    static const struct bytes every_capability = {(const uint8_t *)"ALL", 3};
     const struct run_intent *service = s->u->container.intent;
     const struct container_spec *own = &service->container;
     struct run_intent intent = {
@@ -173,6 +213,8 @@ static struct run_intent make_intent(const struct server *s, bool is_previous)
 
     intent.login = intent.container.login.len ? s->u->fetch->login : (struct bytes){0};
     intent.container.workdir = bytes_str("/");
+    intent.container.cap_drop = &every_capability;
+    intent.container.cap_drop_n = 1;
     intent.container.no_new_privileges = true;
     intent.container.hardened = own->hardened;
     intent.container.no_apparmor = own->no_apparmor;
@@ -277,7 +319,7 @@ static int convert_data(struct server *s)
 
     if (rc != 0)
         return rc;
-    if (!postgres_switch_create(&s->directories, d->uid, d->gid) || !make_shared_directory(s))
+    if (!postgres_switch_create(&s->directories, d->uid, d->gid) || !write_files(s))
         return fail_step(u, "prepare the upgrade");
     u->fetch->on_progress(arena_printf(u->mem, "upgrades its data from PostgreSQL %s to %s",
                                        d->data_major, d->image_major));
@@ -304,10 +346,12 @@ static int replace_data(struct server *s)
 static int decide_action(struct server *s)
 {
     s->decision = postgres_data_decide(&s->u->container, &s->mount, s->u->data, s->u->mem);
-    if (s->decision.action != POSTGRES_ACTION_REFUSE)
-        return 0;
-    buf_str(s->u->why, s->decision.why);
-    return CHILD_INVALID;
+    if (s->decision.action == POSTGRES_ACTION_REFUSE)
+        buf_str(s->u->why, s->decision.why);
+    else if (s->decision.action == POSTGRES_ACTION_CONVERT && s->decision.uid == 0)
+        buf_str(s->u->why, "cannot upgrade data that belong to root, since PostgreSQL does not run "
+                           "as root. Start the previous version on them first");
+    return s->u->why->len ? CHILD_INVALID : 0;
 }
 
 static bool open_server(struct server *s, const struct postgres_upgrade *u)

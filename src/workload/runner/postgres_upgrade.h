@@ -23,6 +23,7 @@ struct postgres_upgrade {
     struct buf *why;
     /* Only for a start: */
     const struct container_plan *plan; /* with its mounts */
+    const struct run_files *files;
     const char *bundle;
 };
 

@@ -9,7 +9,7 @@ shift 3
 shared=/.kith/upgrade
 log=$shared/$role.log
 old_port=5432 new_port=5433
-export PGHOST=$shared PGOPTIONS='-c client_min_messages=error'
+export PGHOST=$shared PGOPTIONS='-c client_min_messages=error -c statement_timeout=0'
 
 fail() {
     cause=$(grep -E -m 2 'ERROR:|FATAL:|PANIC:|error:|unrecognized|not found' "$log" | sed -E 's/^.*(ERROR|FATAL|PANIC|LOG): *//')
@@ -70,6 +70,7 @@ query_old() {
 refuse_omissions() {
     omitted=$(query_old "SELECT 'the database ' || datname || ', which allows no connections' FROM pg_database
         WHERE NOT datallowconn AND datname <> 'template0'
+        UNION ALL SELECT 'the steps that TimescaleDB needs for a restore' WHERE current_setting('shared_preload_libraries') ~ 'timescaledb'
         UNION ALL SELECT 'the prepared transaction ' || gid FROM pg_prepared_xacts LIMIT 1") || fail "cannot read them"
     [ -z "$omitted" ] || { echo "a dump would omit $omitted" >&2; exit 1; }
 }

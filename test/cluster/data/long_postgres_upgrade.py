@@ -27,6 +27,7 @@ ALTER ROLE ada SET work_mem = '5MB';
 ALTER DATABASE postgres SET timezone = 'Europe/Paris';
 ALTER SYSTEM SET random_page_cost = 1.25;
 CREATE DATABASE latin ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0 OWNER ada;
+CREATE DATABASE hasty; ALTER DATABASE hasty SET statement_timeout = '1ms';
 CREATE EXTENSION hstore; CREATE EXTENSION amcheck;
 CREATE TABLE orders (id serial PRIMARY KEY, details hstore, system_user text);
 INSERT INTO orders (details, system_user) SELECT hstore('n', n::text), md5(n::text) FROM generate_series(1, 20000) n;
@@ -135,11 +136,13 @@ class Database:
 
 
 class Applied(Database):
-    """A service file without a pool, whose PGDATA stays the root of its volume."""
+    """A service file without a pool, whose PGDATA stays the root of its volume. It brings its own configuration."""
     name = volume = "plain"
 
     def release(self, version, mount, *flags, **more):
-        service = {"service": self.name, "run": {"image": self.references[version]}, "env": self.environment(PGDATA=mount),
+        run = {"image": self.references[version], "exec": ["docker-entrypoint.sh", "postgres", "-c", "config_file=/etc/plain.conf"]}
+        service = {"service": self.name, "run": run, "env": self.environment(PGDATA=mount),
+                   "files": {"/etc/plain.conf": "listen_addresses = '*'\njit = off\n"},
                    "check": {"exec": ["pg_isready", "-h", "127.0.0.1", "-U", OWNER, "-d", "postgres"], "every": "1s"},
                    "network": "private", "stop": {"signal": "INT"}, "mounts": [{"volume": self.volume, "at": mount}], **more}
         return self.failure_of("apply", self.site.service_file(service), "--wait", "--timeout", f"{PATIENCE_S}s", *flags)
