@@ -30,6 +30,7 @@ class Setup:
     build: str
     previous_build: str  # the cluster starts with it if the sequence has an upgrade
     debian_images: str
+    newer_postgres: str
 
 
 class Player:
@@ -39,6 +40,7 @@ class Player:
                           pooled=start["pooled"] == "yes")
         (directory / "backups").mkdir()
         self.world = World(directory, setup.build, project, Checkout(directory / STACK, STACK, setup.debian_images, directory / "backups"))
+        self.world.checkout.newer_postgres = setup.newer_postgres
         self.setup, self.sequence = setup, sequence
         self.executed: list[str] = []  # the kinds of the steps that were applicable
         self.cleanup = contextlib.ExitStack()

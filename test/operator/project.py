@@ -44,6 +44,7 @@ class Project:
     copies: str = "off"  # or the kind of failover
     together: bool = False  # the stores with copies fail over at one instant
     sync: bool = False  # PostgreSQL has `data.sync` while the other keys permit it
+    newer_postgres: bool = False  # version 18 instead of 15
     pooled: bool = False  # the site keeps its connections to the database
     backups: bool = False
     backup_hook: bool = False  # the worker has one that works only in this release's image
@@ -94,6 +95,7 @@ class Checkout:
     def __init__(self, directory: Path, stack: str, debian_images: str, backups: Path) -> None:
         self.directory, self.stack, self.debian_images, self.backups = directory, stack, debian_images, backups
         self.for_old_hosts = False  # they refuse newer keys
+        self.newer_postgres = ""  # the reference of that image, if the sequence needs it
         self.file, self.layout = directory / "compose.yaml", directory / "images"
         for name in ("state", "assets"):
             (directory / name).mkdir(parents=True)
@@ -130,8 +132,10 @@ class Checkout:
     def database(self, project: Project) -> dict[str, Any]:
         if not project.postgres:
             return {**self.container(project, "db", ["orders:/data"]), "image": STAND_IN_IMAGE}
-        return {**self.container(project, "db", ["orders:/var/lib/postgresql/data"], POSTGRES_PASSWORD="${PASSWORD}"),
-                "image": f"oci:{self.debian_images}:postgres", "command": ["postgres"],
+        image, target = ((self.newer_postgres, "/var/lib/postgresql") if project.newer_postgres else
+                         (f"oci:{self.debian_images}:postgres", "/var/lib/postgresql/data"))
+        return {**self.container(project, "db", [f"orders:{target}"], POSTGRES_PASSWORD="${PASSWORD}"),
+                "image": image, "command": ["postgres"],
                 "healthcheck": {"test": "pg_isready -h 127.0.0.1 -U postgres", "interval": "5s", "start_period": "2m"}}
 
     def compose(self, project: Project) -> dict[str, Any]:

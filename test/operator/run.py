@@ -27,6 +27,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / directory) for directory in ("scripts/lib", "test/support/labs", "test/chaos")]
 import app_images  # noqa: E402
+import postgres_images  # noqa: E402
 import sequences  # noqa: E402
 from cluster import Skipped, finish  # noqa: E402
 from copy_lab import isolate_mounts, sh  # noqa: E402
@@ -81,13 +82,14 @@ class Runner:
             DockerEngine("", "")  # downloads are impossible from inside
         previous_build = find_release(sequence.start["from"]) if sequence.has("upgrade") else ""
         images = app_images.layout("postgres", "python") if sequence.start["database"] == "postgres" else ""
+        setup = Setup(self.build, previous_build, images, postgres_images.reference(18) if sequence.has("upgrade-postgres") else "")
         kept = self.output / name
         kept.mkdir(exist_ok=True)
         with tempfile.TemporaryDirectory(prefix="kith-op-") as temporary, open(kept / "operator.log", "wb") as log:
             directory = Path(temporary)
             directory.chmod(0o755)
             (directory / "sequence.steps").write_text(str(sequence))
-            (directory / "setup.json").write_text(json.dumps(dataclasses.asdict(Setup(self.build, previous_build, images))))
+            (directory / "setup.json").write_text(json.dumps(dataclasses.asdict(setup)))
             shutil.copy(debian_haproxy(), directory)
             if sequence.has("wrong-clock"):
                 sh("cc", "-shared", "-fPIC", "-o", str(directory / CLOCK_LIBRARY), str(ROOT / "test/cluster/false_clock.c"))

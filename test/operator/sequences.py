@@ -139,7 +139,7 @@ def draw(seed: int, coverage: Coverage, with_docker: bool) -> Sequence:
     if rng.random() < 0.12:
         start.update(database="postgres", migrate="yes")
     sequence = Sequence(start, list(draw_steps(rng, coverage, DRAWN, start["copies"], overlap=0.2)))
-    if sequence.has("synchronous"):
+    if sequence.has("synchronous") or sequence.has("upgrade-postgres"):
         start.update(database="postgres", migrate="yes")
     if sequence.has("missing-disk"):
         start["disks"] = "2"

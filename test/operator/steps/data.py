@@ -117,6 +117,29 @@ def restore_to_time(world: World) -> None:
     replace_data(world, "orders", at - 1, "restore", "-p", STACK, project.db, "--at", time.strftime("%FT%TZ", time.gmtime(at)))
 
 
+@step("data", changes_stack=True, quiet=True)
+def upgrade_postgres(world: World) -> None:
+    """Version 18 is refused without the flag, and has every order with it. A rollback then returns to the data of version 15."""
+    before, newer, ledger = world.project, replace(world.project, newer_postgres=True), world.ledgers["orders"]
+    require(before.postgres and world.in_effect and not world.upgrades and not world.has_realm and not before.rehearsed)
+    settle(world, "upgrade-postgres")
+    servers, begun = [container.pid for container in world.running("db")], now()
+    refused = push_and_deploy(world, world.checkout, newer, may_fail=True)
+    if refused.ok or "--upgrade-data" not in refused.output:
+        world.violate("no-effect", "deploy", f"it has not named the flag: {refused.output}")
+    if [container.pid for container in world.running("db")] != servers:
+        world.violate("outage", "db", "a refused upgrade has stopped the database")
+    if not deploy(world, newer, "--upgrade-data", before.db):
+        return
+    written = ledger.total
+    demand(world, "no-recovery", "site", persists(lambda: "no order is written" * (ledger.total <= written), 60))
+    if before.together:
+        world.permit_loss("worker", begun)
+    replace_data(world, "orders", begun, "rollback", f"{STACK}-{before.db}", "--with-data")
+    deploy(world, before)
+    world.previous, world.snapshot, world.backed_up = None, None, {}  # they may have the data of the other version
+
+
 def await_operations(world: World) -> str:
     """Returns the last operation's error, or what is still under way."""
     return persists(lambda: " ".join(
