@@ -23,10 +23,11 @@ static const struct {
     const char *file, *start, *end;
     bool goes_first;
 } lines[] = {
-    [POSTGRES_LINE_GATE] = {POSTGRES_AUTO_CONF, GATE_SETTING " = '" POSTGRES_RECEIVER_PREFIX,
-                            "'\n"},
+    [POSTGRES_LINE_GATE] = {POSTGRES_AUTO_CONF, GATE_SETTING " = '" POSTGRES_RECEIVER_PREFIX, "'\n",
+                            false},
     [POSTGRES_LINE_WAL_KEEP] = {POSTGRES_AUTO_CONF,
-                                "wal_keep_size = '" NUMBER_OF(POSTGRES_WAL_KEEP_MB) "MB'", "\n"},
+                                "wal_keep_size = '" NUMBER_OF(POSTGRES_WAL_KEEP_MB) "MB'", "\n",
+                                false},
     [POSTGRES_LINE_HBA] = {POSTGRES_HBA_FILE, POSTGRES_HBA_RULE " # data.sync", "\n", true},
 };
 

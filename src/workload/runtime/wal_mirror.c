@@ -378,7 +378,7 @@ bool wal_mirror_reopen(int dir, uint64_t lsn, struct arena *mem)
 
         if (s->is_open || s->lsn + all.segment_bytes <= lsn)
             continue;
-        /* The last one has its full length without being whole, so the next update copies it anew. */
+        /* The last one has its full length without being whole, so the next update copies it again. */
         ok = (i + 1 < count && wal_is_used(dir, s)
                   ? renameat(dir, s->file.s, dir,
                              wal_format_name(s->timeline, s->lsn, all.segment_bytes, WAL_OPEN).s)

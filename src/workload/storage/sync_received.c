@@ -118,6 +118,12 @@ static bool kill_receiver(struct backup_job *job, const char *directory)
 
 /* ---- segments ---- */
 
+static void close_if_open(int fd)
+{
+    if (fd >= 0)
+        close(fd);
+}
+
 /* Opens pg_wal in a snapshot or a generation. Returns -1 with errno. */
 static int open_wal_in(const struct received *r, const char *subvolume, struct arena *mem)
 {
@@ -128,8 +134,8 @@ static int open_wal_in(const struct received *r, const char *subvolume, struct a
         pgdata >= 0 ? beneath_open(pgdata, "pg_wal", O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS) : -1;
     int error = errno;
 
-    close(volume);
-    close(pgdata);
+    close_if_open(volume);
+    close_if_open(pgdata);
     errno = error;
     return wal;
 }
@@ -141,7 +147,7 @@ static uint64_t find_oldest_end(const struct received *r, struct arena *mem)
     uint64_t oldest = UINT64_MAX;
     size_t count = 0;
 
-    close(dir);
+    close_if_open(dir);
     while (names && names[count])
         count++;
     for (size_t i = count; i-- > 0 && count - i <= PROMOTABLE_SNAPSHOTS;) {
@@ -149,7 +155,7 @@ static uint64_t find_oldest_end(const struct received *r, struct arena *mem)
         uint64_t lsn = wal >= 0 ? wal_merge_find_start(wal, mem) : 0;
 
         oldest = lsn < oldest ? lsn : oldest;
-        close(wal);
+        close_if_open(wal);
     }
     return count ? oldest : 0;
 }
@@ -167,7 +173,7 @@ void sync_received_trim(const struct received *r, const char *view)
         for (size_t i = 0; i + 2 < all.count && all.items[i].lsn < lsn; i++)
             (void)unlinkat(dir, all.items[i].file.s, 0);
     }
-    close(dir);
+    close_if_open(dir);
     arena_deinit(&mem);
 }
 

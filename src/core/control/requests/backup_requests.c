@@ -337,7 +337,7 @@ static void plan_replay(struct request_ctx *req, const struct service *s, struct
 
     request->replays = request->at_ms && spec && spec->container.image.len &&
                        spec_syncs_postgres(owner ? serving_spec(c, owner) : spec);
-    if (request->replays && owner != s &&
+    if (request->replays && owner && owner != s &&
         timed_restore_needs_backup(c, owner, request->at_ms, &req->mem))
         request->awaited = owner->id;
 }
