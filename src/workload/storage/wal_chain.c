@@ -113,6 +113,18 @@ const struct wal_link *wal_chain_find_link(const struct wal_chain *chain,
     return NULL;
 }
 
+const struct wal_link *wal_chain_find_base(const struct wal_chain *chain,
+                                           const struct wal_mark *known,
+                                           const struct restic_snapshot *newest)
+{
+    for (const struct wal_link *link = chain->links; link < chain->links + chain->count; link++) {
+        if (!link->is_tail && link->mark.time_ms == known->time_ms &&
+            link->mark.digest == known->digest)
+            return link;
+    }
+    return wal_chain_find_link(chain, newest);
+}
+
 const struct wal_link *wal_chain_find_time(const struct wal_chain *chain, int64_t at_ms)
 {
     for (size_t i = 0; i < chain->count; i++) {

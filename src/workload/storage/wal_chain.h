@@ -45,6 +45,11 @@ struct wal_chain wal_chain_read(const struct restic_snapshots *all, struct bytes
 /* Returns the link of a snapshot, or NULL. `snapshot` may be NULL. */
 const struct wal_link *wal_chain_find_link(const struct wal_chain *chain,
                                            const struct restic_snapshot *snapshot);
+/* Returns the backup that the present data continue, or NULL: the one that the cluster knows them to continue, or else
+ * `newest`. That one may be from a host that was cut off, and has restored other data. */
+const struct wal_link *wal_chain_find_base(const struct wal_chain *chain,
+                                           const struct wal_mark *known,
+                                           const struct restic_snapshot *newest);
 /* Returns the link whose WAL leads from its parent to this time, or NULL. Of several it takes the one that ends first,
  * whose history was the current one at that time. */
 const struct wal_link *wal_chain_find_time(const struct wal_chain *chain, int64_t at_ms);

@@ -134,10 +134,13 @@ static bool download_wal(struct restic *r, const struct wal_link *link, int arch
 static const struct wal_link *find_live_base(struct backup_job *job, const struct wal_chain *chain,
                                              const struct restic_snapshots *all)
 {
+    if (!live_wal_may_continue(job))
+        return NULL;
     const struct wal_link *last =
-        wal_chain_find_link(chain, restic_find_newest(all, restic_host(job), /* until_ms= */ 0));
+        wal_chain_find_base(chain, &job->order.postgres->status.mark,
+                            restic_find_newest(all, restic_host(job), /* until_ms= */ 0));
 
-    return last && live_wal_may_continue(job) && last->mark.time_ms <= job->order.at_ms &&
+    return last && last->mark.time_ms <= job->order.at_ms &&
                    job->order.at_ms <= clock_wall_us() / KITH_MS
                ? last
                : NULL;

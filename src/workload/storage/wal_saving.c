@@ -21,7 +21,7 @@ static const struct wal_link *find_last_link(struct backup_job *job,
 {
     struct wal_chain chain = wal_chain_read(all, job->order.slot, &job->mem);
 
-    return wal_chain_find_link(&chain,
+    return wal_chain_find_base(&chain, &job->order.postgres->status.mark,
                                restic_find_newest(all, restic_host(job), /* until_ms= */ 0));
 }
 

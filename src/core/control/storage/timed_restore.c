@@ -10,6 +10,13 @@
 #define SECOND_MS INT64_C(1000)
 #define HOUR_MS   (UINT64_C(3600) * 1000)
 
+static bool has_live_wal(const struct service *s, const struct service_spec *spec,
+                         const struct backup_status_row *status)
+{
+    return (status->wal.state == WAL_STATE_CONTINUOUS || status->wal.state == WAL_STATE_FILLING) &&
+           !backup_is_new_repository(s, spec->backup, status);
+}
+
 /* ---- orders ---- */
 
 struct postgres_backup *timed_restore_describe(const struct catalog *c, const struct service *s,
@@ -27,6 +34,8 @@ struct postgres_backup *timed_restore_describe(const struct catalog *c, const st
     ret->window_ms = keep.hourly * HOUR_MS > last_ms ? keep.hourly * HOUR_MS : last_ms;
     ret->restored = status->restored;
     ret->status.replaced_ms = status->wal.replaced_ms;
+    if (has_live_wal(s, spec, status))
+        ret->status.mark = status->wal.mark;
     return ret;
 }
 
@@ -77,13 +86,6 @@ const char *timed_restore_complete_fetch(struct backup_order *order, const struc
 }
 
 /* ---- the source of a clone ---- */
-
-static bool has_live_wal(const struct service *s, const struct service_spec *spec,
-                         const struct backup_status_row *status)
-{
-    return (status->wal.state == WAL_STATE_CONTINUOUS || status->wal.state == WAL_STATE_FILLING) &&
-           !backup_is_new_repository(s, spec->backup, status);
-}
 
 bool timed_restore_needs_backup(const struct catalog *c, const struct service *source,
                                 int64_t at_ms, struct arena *mem)

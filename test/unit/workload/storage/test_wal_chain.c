@@ -206,6 +206,21 @@ static void run_model(struct model *m, struct rng *rng)
     }
 }
 
+static void test_the_data_continue_the_backup_that_the_cluster_knows(void **state)
+{
+    (void)state;
+    struct repository r = {0};
+
+    add(&r, "slot-0", 0, 10, 1, CATALOG);
+    add(&r, "slot-0", 0, 20, 2, CATALOG);
+    struct wal_chain chain = read_chain(&r);
+
+    assert_ptr_equal(wal_chain_find_base(&chain, &chain.links->mark, &r.items[1]), chain.links);
+    assert_ptr_equal(wal_chain_find_base(&chain, &(struct wal_mark){0}, &r.items[1]),
+                     &chain.links[1]);
+    arena_deinit(&r.mem);
+}
+
 static void test_backups_with_other_volumes_give_no_window(void **state)
 {
     (void)state;
@@ -291,6 +306,7 @@ int main(void)
         cmocka_unit_test(test_a_tail_wins_over_a_later_history_and_is_no_parent),
         cmocka_unit_test(test_discarded_commits_leave_a_hole),
         cmocka_unit_test(test_only_the_newest_windows_of_this_major_version_are_shown),
+        cmocka_unit_test(test_the_data_continue_the_backup_that_the_cluster_knows),
         cmocka_unit_test(test_backups_with_other_volumes_give_no_window),
         cmocka_unit_test(test_exactly_the_shown_times_restore_their_own_history),
         cmocka_unit_test(test_the_needed_backups_keep_the_window_whole),
