@@ -214,6 +214,19 @@ static const char *describe_lost_commits(struct volume_ctx *w, const struct volu
     return text;
 }
 
+/* Returns what only --force may give up, or NULL. `commits` is from describe_lost_commits(), or NULL. */
+static const char *add_lost_restore(struct volume_ctx *w, const struct volume *v,
+                                    const struct ulid *standby, const char *commits)
+{
+    struct copy_row home = copy_row_clamped(w->turn->state, &v->home, v, &w->draft.mem);
+    struct copy_row copy = copy_row_clamped(w->turn->state, standby, v, &w->draft.mem);
+
+    if (!sync_status_applies(v) || !copy_is_before_restore(&home, &copy.snapshot))
+        return commits;
+    return arena_printf(&w->draft.mem, "the last restore, which you would have to repeat%s%s",
+                        commits ? ", and " : "", commits ? commits : "");
+}
+
 static enum result handle_promote(struct volume_ctx *w, struct volume_request *r,
                                   const struct volume *v, const struct ulid *host)
 {
@@ -259,12 +272,13 @@ static enum result handle_promote(struct volume_ctx *w, struct volume_request *r
     bool loses_commits = sync_status_applies(v) && !keeps_older_data &&
                          !sync_status_has_commits(c, v, &pool.promote);
     const char *loss = loses_commits ? describe_lost_commits(w, v, &pool.promote) : NULL;
+    const char *lacked = keeps_older_data ? NULL : add_lost_restore(w, v, &pool.promote, loss);
 
-    if (loss && !r->change.force)
+    if (lacked && !r->change.force)
         return set_response(
             r, RESULT_REJECTED,
             BYTES_FMT " may lack %s. Wait for " BYTES_FMT ", or accept that loss with --force",
-            BYTES_ARG(host_name(w, &pool.promote)), loss, BYTES_ARG(host_name(w, &v->home)));
+            BYTES_ARG(host_name(w, &pool.promote)), lacked, BYTES_ARG(host_name(w, &v->home)));
     if (!quorum_has_majority(quorum_of(c)))
         return set_response(r, RESULT_NO_MAJORITY,
                             "a promotion needs a majority of the voters: %.640s" FORCE_RISK,

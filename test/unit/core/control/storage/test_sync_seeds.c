@@ -271,6 +271,24 @@ static void test_only_force_promotes_a_copy_that_lacks_commits(void **state)
     cluster_free(s.w);
 }
 
+static void test_only_force_undoes_a_restore(void **state)
+{
+    (void)state;
+    struct scene s = begin_protected("a", 1);
+
+    s.run.has_backups = true;
+    apply(&s.run);
+    world_pass(s.w, 40 * KITH_SEC);
+    assert_true(backup_model_request_restore(s.w, s.home, "db"));
+    world_until(s.w, backup_model_count_restores(s.w), KITH_MIN);
+    cluster_power_off(s.w, s.home);
+    world_pass(s.w, 20 * KITH_SEC);
+    request_promotion(&s, /* force= */ false);
+    world_pass(s.w, 20 * KITH_SEC);
+    assert_true(is_home(&s, s.home) && world_refused(s.w, "the last restore"));
+    cluster_free(s.w);
+}
+
 static void test_a_stopped_database_stays_protected(void **state)
 {
     (void)state;
@@ -590,6 +608,7 @@ int main(void)
         cmocka_unit_test(test_a_session_outlives_restarts_of_both_daemons),
         cmocka_unit_test(test_a_rebooted_standby_waits_for_the_home),
         cmocka_unit_test(test_only_force_promotes_a_copy_that_lacks_commits),
+        cmocka_unit_test(test_only_force_undoes_a_restore),
         cmocka_unit_test(test_a_stopped_database_stays_protected),
         cmocka_unit_test(test_a_single_host_needs_no_decision_and_has_no_problem),
 #ifdef KITH_PLANT
