@@ -145,6 +145,10 @@ static bool fail_restic(struct restic *r, const struct subprocess *p)
                                "the password does not open %s: set the secret to the one that "
                                "the repository was created with",
                                r->repository);
+    if (strstr(p->errors, "is already locked"))
+        return backup_job_fail(r->job,
+                               "the repository is already locked by another restic. The lock of a "
+                               "host that has failed expires after 30 minutes");
     /* restic may exit before it has passed on more of ssh's warning than the frame around it. */
     if (strstr(p->errors, "subprocess ssh: @@@") && !strstr(p->errors, "UNPROTECTED PRIVATE KEY"))
         return backup_job_fail(r->job, "restic: Host key verification failed.");
