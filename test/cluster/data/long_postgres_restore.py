@@ -57,10 +57,10 @@ class Database:
                      "x-kith": {"data": {"sync": "postgres", **data}, "backup": {"to": str(self.target), **backup}}, **more}
         self.deploy()
 
-    def deploy(self):
+    def deploy(self, *flags):
         file = self.hosts.directory / (self.name + ".yaml")
         file.write_text(json.dumps({"services": {"db": self.spec}, "volumes": {"rows": {}, "files": {}}}))
-        self.hosts.kith("deploy", "-p", self.name, "-f", str(file), "--timeout", "6m")
+        self.hosts.kith("deploy", "-p", self.name, "-f", str(file), "--timeout", "6m", *flags)
 
     def connect(self):
         host = next(server for server in self.hosts.servers if server.daemon and not server.faults)
@@ -332,6 +332,26 @@ def slow_initialization(lab):
     lab.hosts.kith("down", "slow", "--volumes")
 
 
+def major_upgrade(lab):
+    """The window of the old version reaches up to its upgrade, and that of the new one up to the rollback."""
+    db = Database(lab.hosts, "old", 15, {}, {})
+    ledger, spec = Ledger(db), db.spec
+    db.await_window()
+    with ledger.writing():
+        at = pass_second()
+    db.spec = spec | {"image": json.loads(os.environ[IMAGES])["18"], "volumes": ["rows:" + MOUNT_POINTS[18], "files:/files"]}
+    db.deploy("--upgrade-data", "db")
+    db.await_window(since=at)
+    with ledger.writing():
+        upgraded = pass_second()
+    lab.hosts.kith("rollback", db.service, "--with-data")
+    expect("a backup reaches the rollback", any(parse_time(s["time"]) <= upgraded <= parse_time(s["replays_until"])
+                                                for s in db.snapshots() if s["replays_until"]), True)
+    db.await_window(since=upgraded)
+    ledger.restore(at)
+    lab.hosts.kith("down", db.name, "--volumes")
+
+
 def fail_over(ledger):
     db = ledger.db
     wait("a protected database", lambda: db.is_protected(), SLOW_S, 1)
@@ -415,8 +435,8 @@ def without_btrfs(lab):
     ledger.audit(db, saved)
 
 
-STEPS = (single_host, second_thoughts, snapshot_restores, bad_input, absent_repository, slow_initialization, ten_restores,
-         repository_alone, without_btrfs)
+STEPS = (single_host, second_thoughts, snapshot_restores, bad_input, absent_repository, slow_initialization, major_upgrade,
+         ten_restores, repository_alone, without_btrfs)
 
 
 def main():

@@ -126,6 +126,9 @@ struct preflight_state { /* zeroed: none was probed */
     bool strict; /* any failure blocks the update, not only one caused by this host */
     kith_time retry_us;
     bool failed; /* the last probe has, for the reason in local_instance.refusal */
+    int64_t
+        backup_since_ms; /* the update waits for a backup from after this time; 0: it does not */
+    kith_time backup_until_us;
 };
 
 /* An instance's crashes in a row (crash_streak.h). */

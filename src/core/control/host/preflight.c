@@ -1,5 +1,6 @@
 #include "core/control/host/preflight.h"
 
+#include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/context.h"
@@ -13,6 +14,8 @@
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 #include "lib/base/postgres_names.h"
+
+#define BACKUP_POLL (250 * KITH_MS)
 
 /* Whether the service's sockets need a firewall mark. A host without cgroup2 or BPF refuses such a service. */
 static bool needs_firewall_mark(const struct context *c, const struct service_spec *spec)
@@ -144,6 +147,34 @@ static bool has_other_image(const struct service_spec *current, const struct ser
             !bytes_equal(current->container.login, next->container.login));
 }
 
+/* The WAL since the last backup is set aside with the data, so the window would end at that backup. */
+static bool awaits_backup(struct context *c, struct turn *t, struct local_instance *i,
+                          const struct service *s)
+{
+    enum data_upgrade upgrade = data_upgrade_of(t->state, &s->id, &s->row.spec);
+    struct preflight_state *p = &i->preflight;
+
+    if (!spec_syncs_postgres(i->spec) || !i->spec->backup || !upgrade ||
+        (upgrade == DATA_UPGRADE_CONVERT && s->has_verdict))
+        return false;
+    if (!p->backup_since_ms) {
+        p->backup_since_ms = t->wall_us / KITH_MS;
+        p->backup_until_us = t->now_us + PREFLIGHT_BACKUP_TIMEOUT;
+        c->dirty = true;
+    }
+    struct backup_status_row status = backup_status_of(t->state, &s->id, &i->slot, &t->out->mem);
+
+    return t->now_us < p->backup_until_us && preflight_wants_backup(i, &status);
+}
+
+bool preflight_wants_backup(const struct local_instance *i, const struct backup_status_row *status)
+{
+    int64_t since_ms = i->preflight.backup_since_ms;
+
+    return !ulid_equal(&i->preflight.version, &i->spec_id) && status->saved_ms < since_ms &&
+           status->failed_ms < since_ms;
+}
+
 bool preflight_allows(struct context *c, struct turn *t, struct local_instance *i,
                       const struct service *s, kith_time *at_us)
 {
@@ -163,7 +194,10 @@ bool preflight_allows(struct context *c, struct turn *t, struct local_instance *
     }
     if (!p->passed && !p->probe_id)
         *at_us = kith_time_min(*at_us, p->retry_us);
-    return p->passed;
+    if (!p->passed || !awaits_backup(c, t, i, s))
+        return p->passed;
+    *at_us = kith_time_min(*at_us, t->now_us + BACKUP_POLL);
+    return false;
 }
 
 bool preflight_is_pending(const struct local_instances *locals, const struct service *s)

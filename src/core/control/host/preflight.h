@@ -8,7 +8,10 @@
 #include "core/control/host/local_instance.h"
 
 #define PREFLIGHT_RETRY (10 * KITH_SEC)
+/* A slower backup has captured the data by then, and is completed during the upgrade. */
+#define PREFLIGHT_BACKUP_TIMEOUT (2 * KITH_MIN)
 
+struct backup_status_row;
 struct context;
 
 /* Starts a check. Returns the number that its EVENT_DATA_MOVED will carry. With a NULL `spec` nothing is checked,
@@ -19,6 +22,8 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
  * failure, lowers *at_us to the time of the retry. */
 bool preflight_allows(struct context *c, struct turn *t, struct local_instance *i,
                       const struct service *s, kith_time *at_us);
+/* Whether the instance is a database whose major upgrade, or return from one, waits for a backup. */
+bool preflight_wants_backup(const struct local_instance *i, const struct backup_status_row *status);
 /* Whether an instance of the service keeps running because the check of the current version has not passed. */
 bool preflight_is_pending(const struct local_instances *locals, const struct service *s);
 void preflight_on_result(struct local_instances *locals, struct context *c, struct turn *t,

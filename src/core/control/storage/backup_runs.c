@@ -8,6 +8,7 @@
 #include "core/control/host/fencing.h"
 #include "core/control/host/health_probes.h"
 #include "core/control/host/launch.h"
+#include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/stacks/serving.h"
@@ -501,6 +502,13 @@ static void on_uploaded(struct slot_ctx *v)
     verify_if_due(v);
 }
 
+static bool precedes_upgrade(const struct slot_ctx *v)
+{
+    const struct local_instance *i = spec_syncs_postgres(v->spec) ? find_healthy_instance(v) : NULL;
+
+    return i && preflight_wants_backup(i, &v->status);
+}
+
 static bool is_backup_due(const struct slot_ctx *v)
 {
     const struct backup_spec *backup = v->spec->backup;
@@ -509,7 +517,8 @@ static bool is_backup_due(const struct slot_ctx *v)
     if (!backup || v->scope->moving || v->c->leaving || v->c->halting ||
         (!v->is_first_slot && !v->has_repository) ||
         (v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms) &&
-         !backup_takeover_is_due(&v->c->catalog, v->service, &v->status, v->now_ms)) ||
+         !backup_takeover_is_due(&v->c->catalog, v->service, &v->status, v->now_ms) &&
+         !precedes_upgrade(v)) ||
         restore_holds_cover(v->t->state, v->spec, &v->scope->slot))
         return false;
     /* A host that has just restarted may not know yet that its data was replaced. */
