@@ -380,6 +380,7 @@ bool postgres_wal_move_back(struct postgres_wal *w)
         return true;
     if (postgres_wal_is_in_use(w)) {
         buf_str(w->why, "another PostgreSQL uses the WAL of this volume");
+        errno = EBUSY;
         return false;
     }
     int pgdata = postgres_wal_open_pgdata(w->volume, w->layout.pgdata, w->mem);
@@ -397,10 +398,28 @@ static bool is_lost(const struct postgres_wal *w)
     return postgres_wal_is_outside(w) && access(postgres_wal_path(w), F_OK) != 0 && errno == ENOENT;
 }
 
+/* Trying again would not help, unlike after a lack of space or memory. */
+static bool is_damage(int error)
+{
+    return error == EIO || error == EUCLEAN || error == EBADMSG || error == ENOENT;
+}
+
+/* The name keeps its prefix, so that the directory is deleted with the volume. */
+static bool set_holder_aside(const struct postgres_wal *w)
+{
+    return rename(holder_path(w), arena_printf(w->mem, "%s.damaged.%" PRId64, holder_path(w),
+                                               clock_wall_us() / KITH_SEC)) == 0;
+}
+
 bool postgres_wal_salvage(struct postgres_wal *w)
 {
-    if (!is_lost(w))
-        return postgres_wal_move_back(w);
+    if (!is_lost(w)) {
+        if (postgres_wal_move_back(w))
+            return true;
+        if (!is_damage(errno) || !postgres_wal_is_outside(w) || !set_holder_aside(w))
+            return false;
+        buf_reset(w->why);
+    }
     int mirror = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR);
 
     return close_after(mirror,

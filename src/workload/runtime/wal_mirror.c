@@ -387,16 +387,28 @@ bool wal_mirror_reopen(int dir, uint64_t lsn, struct arena *mem)
     return ok && fsync(dir) == 0;
 }
 
-static bool ends_with_switch(int dir, const struct wal_segment *s, uint32_t segment_bytes)
+static void read_segment(struct wal_records *reader, int dir, const struct wal_segment *s)
 {
-    struct wal_records reader = {.lsn = s->lsn, .segment_bytes = segment_bytes};
     int fd = beneath_open(dir, s->file.s, O_RDONLY, BENEATH_NO_LINKS);
     uint8_t page[WAL_PAGE_BYTES];
 
-    while (fd >= 0 && !reader.has_ended && !reader.resume_lsn &&
-           pread(fd, page, sizeof(page), (off_t)(reader.lsn - s->lsn)) == sizeof(page))
-        wal_records_add_page(&reader, page);
-    return close_after(fd, reader.resume_lsn != 0);
+    while (fd >= 0 && !reader->has_ended &&
+           pread(fd, page, sizeof(page), (off_t)(reader->lsn - s->lsn)) == sizeof(page))
+        wal_records_add_page(reader, page);
+    (void)close_after(fd, true);
+}
+
+/* A recovery would end at a torn record that begins in the previous segment, and overwrite the switch. */
+static bool ends_with_switch(int dir, const struct wal_listing *all, const struct wal_segment *last)
+{
+    bool has_previous = last > all->items && last[-1].timeline == last->timeline &&
+                        last[-1].lsn + all->segment_bytes == last->lsn;
+    const struct wal_segment *s = last - has_previous;
+    struct wal_records reader = {.lsn = s->lsn, .segment_bytes = all->segment_bytes};
+
+    for (; s <= last; s++)
+        read_segment(&reader, dir, s);
+    return reader.resume_lsn > last->lsn;
 }
 
 bool wal_mirror_add_switched(const struct wal_mirror *m)
@@ -407,7 +419,7 @@ bool wal_mirror_add_switched(const struct wal_mirror *m)
         return false;
     size_t count = count_until_last_used(m->source, &all);
 
-    return !count || !ends_with_switch(m->source, &all.items[count - 1], all.segment_bytes) ||
+    return !count || !ends_with_switch(m->source, &all, &all.items[count - 1]) ||
            mirror_segment(m, &all.items[count - 1], all.segment_bytes, /* is_complete= */ true);
 }
 

@@ -359,6 +359,29 @@ static void test_the_mirror_has_all_that_a_recovery_recycles(void **state)
     }
 }
 
+/* The power loss has damaged the record that continues from the previous segment. */
+static void test_a_switch_that_a_recovery_overwrites_does_not_count(void **state)
+{
+    (void)state;
+    enum { FIRST_CONTINUED_BYTE = 40 };
+    struct fixture f;
+
+    set_up(&f, 1);
+    wal_writer_switch(&f.writer);
+    wal_writer_run("rm -f %s", wal_writer_path(f.pg_wal, 2 * WRITER_SEGMENT, "", &f.mem));
+    f.writer.stream.data[WRITER_SEGMENT + FIRST_CONTINUED_BYTE] ^= 1;
+    wal_writer_save(&f.writer, f.pg_wal, 0, f.writer.stream.len, "");
+    set_redo(&f, 100);
+    start_server(&f, /* keeps_wal= */ true);
+    f.writer.stream.data[WRITER_SEGMENT + FIRST_CONTINUED_BYTE] ^= 1;
+    write_wal(&f, 1000);
+    wal_writer_save(&f.writer, postgres_wal_path(&f.wal), 0, f.writer.stream.len, "");
+    stop_server(&f);
+    expect_success(&f, postgres_wal_move_back(&f.wal));
+    expect_ordinary(&f, f.volume, 0);
+    tear_down(&f);
+}
+
 static struct {
     int lease;
     const char *segment;
@@ -456,6 +479,25 @@ static void test_only_lost_wal_is_given_up(void **state)
     tear_down(&f);
 }
 
+static void test_damage_prevents_no_restore(void **state)
+{
+    (void)state;
+    struct fixture f;
+
+    set_up(&f, 1);
+    start_server(&f, /* keeps_wal= */ false);
+    wal_writer_run("rm -r %s/wal", f.volume);
+    assert_false(postgres_wal_salvage(&f.wal)); /* it is in use */
+    stop_server(&f);
+    assert_false(postgres_wal_move_back(&f.wal));
+    expect_success(&f, postgres_wal_salvage(&f.wal));
+    wal_writer_run("cd %s; test \"$(ls %s)\" = data && mv data/_wal/*.damaged.*/wal kept", f.top,
+                   f.volume);
+    assert_true(
+        wal_writer_matches(&f.writer, path_in(&f, f.top, "kept"), f.redo, f.writer.stream.len));
+    tear_down(&f);
+}
+
 static void test_the_wal_of_a_moved_data_directory_is_kept(void **state)
 {
     (void)state;
@@ -539,10 +581,12 @@ int main(void)
         cmocka_unit_test(test_recycled_segments_are_not_archived_again),
         cmocka_unit_test(test_only_whole_segments_outlast_their_originals),
         cmocka_unit_test(test_the_mirror_has_all_that_a_recovery_recycles),
+        cmocka_unit_test(test_a_switch_that_a_recovery_overwrites_does_not_count),
         cmocka_unit_test(test_a_switched_segment_outlasts_its_recycling_during_an_update),
         cmocka_unit_test(test_a_copy_of_the_files_is_sealed_twice),
         cmocka_unit_test(test_lost_wal_is_not_replaced),
         cmocka_unit_test(test_only_lost_wal_is_given_up),
+        cmocka_unit_test(test_damage_prevents_no_restore),
         cmocka_unit_test(test_the_wal_of_a_moved_data_directory_is_kept),
         cmocka_unit_test(test_a_replication_slot_keeps_its_segments),
         cmocka_unit_test(test_links_in_the_data_directory_are_not_followed),
