@@ -37,6 +37,7 @@
 #define RECHECK_SOONEST  (1 * KITH_SEC)
 #define RECHECK_RETRY    (10 * KITH_SEC)
 #define RECHECK_INTERVAL (1 * KITH_MIN)
+#define RECHECK_ATTEMPTS 5 /* after a change; each has twice as much time */
 #define RELOAD_ATTEMPTS  20
 #define WATCH_POLL_MS    200 /* without a pidfd or inotify */
 #define SMALL_FILE_MAX   ((size_t)64 << 10)
@@ -470,6 +471,8 @@ struct watch {
     int changes; /* inotify: of the files */
     int reloads; /* inotify: the server reads POSTGRES_AUTO_CONF at each reload, whichever file has changed */
     bool polls;
+    bool is_unverified; /* the settings may have changed since the last answer */
+    unsigned failures;  /* since then */
     kith_time checked_us, check_us;
 };
 
@@ -489,7 +492,7 @@ static bool add_watch(struct server *v, int inotify, const char *name, uint32_t 
                              mask | IN_DONT_FOLLOW) >= 0;
 }
 
-/* A server that does not respond has not changed its settings. The arena is its own, since a watch runs for months. */
+/* Without a change, a failed check is no reason to end the protection. The arena is its own, since a watch runs for months. */
 static bool recheck_settings(const struct server *v, struct watch *w)
 {
     struct arena mem = {0};
@@ -499,9 +502,15 @@ static bool recheck_settings(const struct server *v, struct watch *w)
     (void)add_watch(&once, w->reloads, POSTGRES_AUTO_CONF,
                     IN_CLOSE_NOWRITE); /* it may be a new file */
     read_pid_file(&once);
-    const char *refused =
-        run_sql(&once, arena_printf(&mem, "\\set admits true\n%s", settings_sql), RECHECK_TIMEOUT);
-    bool ok = !refused || !*refused || refuse_settings(&once, refused);
+    const char *refused = run_sql(&once, arena_printf(&mem, "\\set admits true\n%s", settings_sql),
+                                  RECHECK_TIMEOUT << w->failures);
+
+    w->is_unverified &= !refused;
+    w->failures = w->is_unverified ? w->failures + 1 : 0;
+    bool ok = refused ? !*refused || refuse_settings(&once, refused)
+                      : w->failures < RECHECK_ATTEMPTS ||
+                            backup_job_fail(v->job, "cannot check its settings: %s",
+                                            arena_str(&mem, buf_bytes(&v->job->why)));
 
     w->checked_us = clock_now_us();
     w->check_us = w->checked_us + (refused ? RECHECK_INTERVAL : RECHECK_RETRY);
@@ -517,15 +526,18 @@ static void await_change(struct watch *w)
     kith_time left_us = kith_time_max(w->check_us - clock_now_us(), 0);
 
     (void)poll(fds, 3, w->polls ? WATCH_POLL_MS : (int)(left_us / KITH_MS) + 1);
-    if (drain_events(w->changes) || fds[2].revents)
+    if (drain_events(w->changes) || fds[2].revents) {
+        w->is_unverified = true;
         w->check_us = w->checked_us + RECHECK_SOONEST;
+    }
 }
 
 /* After ALTER SYSTEM, a new admission checks the settings again. It always returns the reason. */
 static bool watch_sender(struct server *v)
 {
     struct watch w = {.changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK),
-                      .reloads = inotify_init1(IN_CLOEXEC | IN_NONBLOCK)};
+                      .reloads = inotify_init1(IN_CLOEXEC | IN_NONBLOCK),
+                      .is_unverified = true};
     bool ok = true;
 
     if (!open_pgdata(v) || !open_process(v, v->offer->sender, &w.sender) ||

@@ -294,6 +294,19 @@ def a_reloaded_file_ends_the_protection(shop):
     shop.settle(client)
 
 
+def unreadable_settings_end_the_protection(shop):
+    """After a reload that locks Kith out, any setting may be in effect."""
+    _, _, _, client = begin(shop)
+    run_in_container(shop, "sed -i '1i local all all reject' $PGDATA/pg_hba.conf")
+    client.administer("SELECT pg_reload_conf()")
+    wait("the reason", lambda: "pg_hba.conf rejects" in shop.volume()["problem"], 90, 1)
+    client.await_commit()
+    run_in_container(shop, "sed -i '/^local all all reject/d' $PGDATA/pg_hba.conf")
+    client.administer("SELECT pg_reload_conf()")
+    shop.await_protection()
+    shop.settle(client)
+
+
 def mounted_rules_stay_in_effect(shop):
     """Kith does not edit a pg_hba.conf that is a mount, and names the rule that it needs. Other such mounts are refused."""
     pgdata, rules = run_in_container(shop, "echo $PGDATA").strip(), "local all all trust\nhost all postgres all scram-sha-256\n"
@@ -358,8 +371,8 @@ STEPS = [the_deploy_returns_with_a_protected_database, the_home_loses_power, the
          a_link_is_cut_during_an_admission, the_home_dies_before_an_admission, a_weaker_commit_does_not_wait,
          a_new_tablespace_reaches_the_standby, a_move_and_a_release_end_protected, both_hosts_lose_power,
          a_forced_promotion_states_its_loss, unsuitable_settings_are_refused, a_reloaded_file_ends_the_protection,
-         mounted_rules_stay_in_effect, a_one_off_container_ends_the_protection_at_rest, removing_the_key_puts_everything_back,
-         a_pgdata_of_its_own]
+         unreadable_settings_end_the_protection, mounted_rules_stay_in_effect, a_one_off_container_ends_the_protection_at_rest,
+         removing_the_key_puts_everything_back, a_pgdata_of_its_own]
 
 
 def main():

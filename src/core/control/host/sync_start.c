@@ -4,7 +4,18 @@
 #include "core/control/common/context.h"
 #include "lib/base/plant.h"
 
-/* It also covers a version from which the key has just been removed. */
+static bool has_process(const struct service *s)
+{
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (instance_state_has_process(i->state))
+            return true;
+    }
+    return false;
+}
+
+/* It also covers a version from which the key has just been removed, and `kith run` beside a stopped server. */
 static bool may_be_database(const struct context *c, const struct local_instance *i,
                             const struct volume *v)
 {
@@ -16,7 +27,8 @@ static bool may_be_database(const struct context *c, const struct local_instance
     const struct service *s = sync_status_find_service(&c->catalog, v, &(uint32_t){0}, &mem);
 
     arena_deinit(&mem);
-    return s ? ulid_equal(&s->id, &i->service) : true;
+    return !s || ulid_equal(&s->id, &i->service) ||
+           (i->spec->container.attached && !has_process(s));
 }
 
 bool sync_start_must_wait(struct context *c, struct turn *t, struct local_instance *i)

@@ -203,6 +203,7 @@ static void end_session(struct home_ctx *x, struct bytes why)
                     x->first->name, BYTES_FMT, BYTES_ARG(why));
     x->h->failures = was_stable ? 0 : x->h->failures + 1;
     x->h->was_recorded = false;
+    x->h->is_checked = false; /* a check removes a gate that ALTER SYSTEM has written back */
     set_error(x, why);
     begin_ending(x);
 }

@@ -177,6 +177,7 @@ static bool run_on_server(struct node *n, const struct sync_order *order, struct
     if (p->lease.frozen || order->step == SYNC_STEP_WATCH)
         return false;
     if (order->step == SYNC_STEP_CHECK) {
+        model_of(n)->counts.checks++;
         s->role = *session;
         s->role_us = now_us;
         ret->offer = (struct sync_offer){.password = bytes_str("secret"),

@@ -13,7 +13,7 @@
 #include "core/wire/gen/copy.h"
 
 struct sync_counts {
-    uint32_t acknowledged, sessions, merges;
+    uint32_t acknowledged, checks, sessions, merges;
     kith_time acknowledged_us;  /* of the last commit */
     kith_time longest_stall_us; /* between two commits */
 };

@@ -212,6 +212,7 @@ static void test_a_dead_standby_stalls_commits_briefly(void **state)
     assert_in_range(sync_model_counts(s.w)->longest_stall_us, KITH_SEC, 6 * KITH_SEC);
     assert_false(is_protected(s.w));
     assert_true(mentions(get_info(s.w)->problem, "unprotected"));
+    assert_int_equal(sync_model_counts(s.w)->checks, 1); /* for a gate that was written back */
     expect_protection(s.w, 110 * KITH_SEC);
     cluster_free(s.w);
 }
@@ -301,6 +302,32 @@ static void test_a_stopped_database_stays_protected(void **state)
     world_pass(s.w, 20 * KITH_SEC);
     assert_int_equal(world_running(s.w, "db"), 0);
     assert_true(is_protected(s.w));
+    cluster_free(s.w);
+}
+
+/* It may run a server of its own. */
+static void test_a_one_off_container_starts_after_the_protection_at_rest_has_ended(void **state)
+{
+    (void)state;
+    struct scene s = begin_protected("a", 1);
+    struct service_spec spec = cluster_spec(s.w, "once", "a", 0, /* manual= */ false);
+
+    spec.count = 0;
+    spec.job.kind = JOB_KIND_MANUAL;
+    spec.on_exit = ON_EXIT_NEVER;
+    spec.container.attached = true;
+    world_change(s.w, 0, COMMAND_KIND_STOP, "db", /* count= */ 0, /* cascade= */ false);
+    world_pass(s.w, 20 * KITH_SEC);
+    assert_true(is_protected(s.w));
+    pool_disks_settings(s.w)->stalled_steps = 1u << SYNC_STEP_PROBE;
+    world_apply(s.w, 0, &spec, 1);
+    assert_true(world_done(s.w));
+    assert_non_null(world_question(s.w, 0, WIRE_RUN_JOB, &(struct run_job){spec.name}));
+    world_pass(s.w, 2 * KITH_SEC);
+    assert_int_equal(world_running(s.w, "once"), 0);
+    pool_disks_settings(s.w)->stalled_steps = 0;
+    world_until(s.w, world_running(s.w, "once"), KITH_MIN);
+    assert_false(is_protected(s.w));
     cluster_free(s.w);
 }
 
@@ -610,6 +637,7 @@ int main(void)
         cmocka_unit_test(test_only_force_promotes_a_copy_that_lacks_commits),
         cmocka_unit_test(test_only_force_undoes_a_restore),
         cmocka_unit_test(test_a_stopped_database_stays_protected),
+        cmocka_unit_test(test_a_one_off_container_starts_after_the_protection_at_rest_has_ended),
         cmocka_unit_test(test_a_single_host_needs_no_decision_and_has_no_problem),
 #ifdef KITH_PLANT
         cmocka_unit_test(test_planted_faults_lose_commits),
