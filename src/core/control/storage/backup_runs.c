@@ -56,6 +56,7 @@ struct backup_run {
     kith_time began_us;
     uint64_t inputs_hash; /* hash_inputs() at the start; 0 if resumed after a daemon restart */
     int64_t captured_ms;  /* the backup contains no later writes */
+    uint64_t parts_hash;  /* of what it contains */
     uint32_t paused_ms;
     bool prunes_repository;
     struct ulid requester;       /* the host that received the restore request */
@@ -426,6 +427,7 @@ static void start_upload(struct slot_ctx *v)
     if (!error && (v->scope->slot.len == SLOT_NODE_LEN || slot_number(&v->scope->slot) == 0))
         error = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
     order.at_ms = v->run->captured_ms = v->now_ms;
+    v->run->parts_hash = wal_watch_hash_parts(v->scope);
     order.keep = serving_backup_retention(&v->c->catalog, v->service);
     order.plan = decode_result(v, &v->run->prepared).plan;
     order.prune = v->run->prunes_repository =
@@ -495,6 +497,7 @@ static void on_uploaded(struct slot_ctx *v)
     status->message = result.text;
     status->restored = false;
     status->wal = result.wal;
+    status->wal.parts = result.wal.mark.time_ms ? v->run->parts_hash : 0;
     finish_run(v, BACKUP_OUTCOME_SUCCEEDED,
                arena_printf(v->mem, "saved as snapshot " BYTES_FMT "%s" BYTES_FMT,
                             BYTES_ARG(result.snapshot), result.text.len ? "; " : "",
@@ -531,7 +534,7 @@ static bool is_backup_due(const struct slot_ctx *v)
         return false;
     for (const struct backup_run *run = v->runs->first; run; run = run->next)
         running += run->step != STEP_IDLE && v->t->now_us - run->began_us < BACKUP_RUN_SLOW;
-    return running < BACKUP_RUNS_CONCURRENT;
+    return running < BACKUP_RUNS_CONCURRENT || precedes_upgrade(v);
 }
 
 /* ---- a restore ---- */

@@ -140,20 +140,25 @@ static bool note_replacement(const struct context *c, const struct turn *t,
     return true;
 }
 
+uint64_t wal_watch_hash_parts(const struct backup_scope *scope)
+{
+    uint64_t hash = 1;
+
+    for (uint32_t k = 0; k < scope->parts_n; k++)
+        hash += hash64(scope->parts[k].name);
+    return hash;
+}
+
 /* A backup restores only into a service with the same parts. */
 static bool note_parts(const struct watched_slot *slot)
 {
     struct wal_status *wal = &slot->status->wal;
-    uint64_t parts = 1;
+    uint64_t parts = wal_watch_hash_parts(slot->scope);
 
-    for (uint32_t k = 0; k < slot->scope->parts_n; k++)
-        parts += hash64(slot->scope->parts[k].name);
     if (!wal->mark.time_ms || wal->parts == parts)
         return false;
-    if (wal->parts) {
-        wal->state = WAL_STATE_BROKEN;
-        wal->windows_n = 0;
-    }
+    wal->state = WAL_STATE_BROKEN;
+    wal->windows_n = 0;
     wal->parts = parts;
     return true;
 }

@@ -31,6 +31,8 @@ struct watched_slot {
 };
 
 void wal_watch_deinit(struct wal_watches *all);
+/* For wal_status.parts. */
+uint64_t wal_watch_hash_parts(const struct backup_scope *scope);
 /* Call once a tick for each local slot. Returns true if it has changed the status, which the caller then writes. */
 bool wal_watch_update(struct wal_watches *all, struct local_instances *locals, struct context *c,
                       struct turn *t, const struct watched_slot *slot);

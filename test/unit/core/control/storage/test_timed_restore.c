@@ -145,13 +145,23 @@ static void the_restore_of_a_snapshot_begins_a_new_window(void **state)
 static void another_volume_begins_a_new_window(void **state)
 {
     (void)state;
-    struct world *w = with_database(WITH_BOTH);
-    int64_t before_ms = now_ms(w);
+    for (int is_stopped = 0; is_stopped < 2; is_stopped++) {
+        struct world *w = with_database(WITH_BOTH);
 
-    deploy(w, "db", "ab", WITH_BOTH);
-    world_pass(w, EARLY);
-    assert_true(info_of(w, "db")->window_is_open && info_of(w, "db")->saved_ms > before_ms);
-    cluster_free(w);
+        if (is_stopped) {
+            world_change(w, 0, COMMAND_KIND_STOP, "db", /* count= */ 0, /* cascade= */ false);
+            world_pass(w, SETTLE);
+            assert_true(backup_model_request_backup(w, 0, "db"));
+            world_pass(w, SETTLE);
+        }
+        int64_t before_ms = now_ms(w);
+
+        deploy(w, "db", "ab", WITH_BOTH);
+        world_change(w, 0, COMMAND_KIND_START, "db", /* count= */ 0, /* cascade= */ false);
+        world_pass(w, EARLY);
+        assert_true(info_of(w, "db")->window_is_open && info_of(w, "db")->saved_ms > before_ms);
+        cluster_free(w);
+    }
 }
 
 static void much_wal_brings_one_backup_forward(void **state)
