@@ -112,7 +112,8 @@ bool data_upgrade_has_retained(const struct state *state, const struct ulid *ser
 struct upgrade_options data_upgrade_make_options(const struct state *state,
                                                  const struct ulid *service,
                                                  const struct ulid *version,
-                                                 const struct service_spec *spec, struct arena *mem)
+                                                 const struct service_spec *spec, bool has_worked,
+                                                 struct arena *mem)
 {
     /* `kith run` and jobs are how users repair data by hand. */
     if (!spec->container.image.len || spec->container.attached || spec->job.kind != JOB_KIND_NONE ||
@@ -123,6 +124,12 @@ struct upgrade_options data_upgrade_make_options(const struct state *state,
         .action = data_upgrade_of(state, service, version),
         .follows_failure = has_later_upgrade(state, service, version, /* has_failed= */ true) &&
                            !data_upgrade_has_retained(state, service, version)};
+    struct version_row verdict;
+
+    /* Other data are from a later restore, and must not silently give way to retained ones. */
+    if (options.action == DATA_UPGRADE_RESTORE &&
+        (has_worked || version_read_verdict(state, service, version, &verdict, mem)))
+        options.action = DATA_UPGRADE_NONE;
     const struct service_spec *source = options.action == DATA_UPGRADE_CONVERT
                                             ? find_source(state, service, *version, spec, mem)
                                             : NULL;

@@ -24,11 +24,12 @@ bool data_upgrade_is_possible(const struct state *state, const struct service *s
 bool data_upgrade_has_retained(const struct state *state, const struct ulid *service,
                                const struct ulid *version);
 
-/* The instructions for an instance of `version`, whose specification is `spec`. They borrow from that and `mem`. */
+/* The instructions for an instance of `version`, whose specification is `spec`. They borrow from that and `mem`.
+ * `has_worked`: the instance has been healthy with it, of which there may be no verdict. */
 struct upgrade_options data_upgrade_make_options(const struct state *state,
                                                  const struct ulid *service,
                                                  const struct ulid *version,
-                                                 const struct service_spec *spec,
+                                                 const struct service_spec *spec, bool has_worked,
                                                  struct arena *mem);
 
 /* Whether the start of the target version may be converting its data, which takes as long as it needs. */

@@ -98,11 +98,8 @@ static void start_process(struct context *c, struct turn *t, struct local_instan
     i->launch.postgres = (struct postgres_options){.enabled = spec_syncs_postgres(i->spec),
                                                    .keeps_wal = i->spec->backup != NULL};
     i->launch.upgrade =
-        data_upgrade_make_options(t->state, &i->service, &i->spec_id, i->spec, &i->launch_mem);
-    /* Other data are from a later restore, and must not silently give way to retained ones. */
-    if (i->launch.upgrade.action == DATA_UPGRADE_RESTORE &&
-        ulid_equal(&i->healthy_spec, &i->spec_id))
-        i->launch.upgrade.action = DATA_UPGRADE_NONE;
+        data_upgrade_make_options(t->state, &i->service, &i->spec_id, i->spec,
+                                  ulid_equal(&i->healthy_spec, &i->spec_id), &i->launch_mem);
     fencing_prepare_start(c, i);
     i->values_hash = spec_vars_hash(&c->catalog, i->spec);
     i->secrets_version = secret_versions_newest(t->state, i->spec);

@@ -11,6 +11,7 @@
 #include "core/control/services/dedicated_uid.h"
 #include "core/control/stacks/bundles.h"
 #include "core/network/ruleset.h"
+#include "core/state/journal.h"
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 #include "lib/base/postgres_names.h"
@@ -122,7 +123,8 @@ static uint64_t start_update_probe(struct context *c, struct turn *t,
     intent.env_n = next->env_n;
     intent.postgres.enabled = spec_syncs_postgres(next);
     if (ulid_is_zero(&snapshot))
-        intent.upgrade = data_upgrade_make_options(t->state, &s->id, &s->row.spec, next, mem);
+        intent.upgrade = data_upgrade_make_options(t->state, &s->id, &s->row.spec, next,
+                                                   /* has_worked= */ false, mem);
     if (s->has_verdict) /* it has done that before, and returns after the failure of a later version */
         intent.upgrade.action = DATA_UPGRADE_NONE;
     volume_mounts_resolve(c, &intent.container, mem);
@@ -164,7 +166,15 @@ static bool awaits_backup(struct context *c, struct turn *t, struct local_instan
     }
     struct backup_status_row status = backup_status_of(t->state, &s->id, &i->slot, &t->out->mem);
 
-    return t->now_us < p->backup_until_us && preflight_wants_backup(i, &status);
+    if (t->now_us < p->backup_until_us && preflight_wants_backup(i, &status))
+        return true;
+    if (p->backup_until_us && status.saved_ms < p->backup_since_ms)
+        journal_add(
+            t->journal, t->wall_us / KITH_MS, "backup-missed", s->row.name,
+            "the backup before the change of its major version %s, so the window may end at the previous one",
+            status.failed_ms < p->backup_since_ms ? "is not complete yet" : "has failed");
+    p->backup_until_us = 0;
+    return false;
 }
 
 bool preflight_wants_backup(const struct local_instance *i, const struct backup_status_row *status)

@@ -8,7 +8,7 @@
 #include "core/control/host/local_instance.h"
 
 #define PREFLIGHT_RETRY (10 * KITH_SEC)
-/* A slower backup has captured the data by then, and is completed during the upgrade. */
+/* A backup that has begun by then is completed during the upgrade. */
 #define PREFLIGHT_BACKUP_TIMEOUT (2 * KITH_MIN)
 
 struct backup_status_row;

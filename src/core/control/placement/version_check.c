@@ -134,7 +134,7 @@ static kith_time rollback_deadline_us(const struct catalog *c, const struct serv
 }
 
 /* Whether the process and checks equal those of a good version, or of the first one. A rollback would then fix
- * nothing. */
+ * nothing, unless the version also changes the data. */
 static bool is_known_good(const struct turn *t, const struct service *s)
 {
     struct ulid first =
@@ -143,6 +143,7 @@ static bool is_known_good(const struct turn *t, const struct service *s)
     struct version_row verdict;
     struct ulid before;
     bool known = !ulid_equal(&first, &s->row.spec) &&
+                 !data_upgrade_of(t->state, &s->id, &s->row.spec) &&
                  (version_read_verdict(t->state, &s->id, &first, &verdict, &mem) ||
                   !version_find_previous(t->state, &s->id, &first, &before));
 

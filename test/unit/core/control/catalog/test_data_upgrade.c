@@ -167,10 +167,11 @@ static void only_a_failed_upgrade_lets_retained_data_return(void **state)
     deploy(w, 18, "app-db", "ok");
     world_pass(w, APP_SETTLE);
     assert_true(bytes_equal_str(runner.started.image, "pg:15"));
-    assert_false(data_upgrade_make_options(
-                     w->nodes->state, &service, &first,
-                     version_spec(w->nodes->state, &service, &first, &w->kept), &w->kept)
-                     .follows_failure);
+    assert_false(
+        data_upgrade_make_options(w->nodes->state, &service, &first,
+                                  version_spec(w->nodes->state, &service, &first, &w->kept),
+                                  /* has_worked= */ false, &w->kept)
+            .follows_failure);
     deploy(w, 15, "", "ok");
     world_pass(w, APP_SETTLE);
     assert_false(runner.started.follows_failure || runner.started.action);
@@ -217,6 +218,16 @@ static void a_rollback_with_data_needs_no_snapshot_after_an_upgrade(void **state
     world_change(w, 0, COMMAND_KIND_RESTART, "app-db", /* count= */ 0, /* cascade= */ false);
     world_pass(w, APP_SETTLE);
     assert_false(runner.started.action || runner.started.follows_failure);
+
+    world_change(w, 0, COMMAND_KIND_STOP, "app-db", /* count= */ 0, /* cascade= */ false);
+    world_pass(w, APP_SETTLE);
+    world_crash(w, 0);
+    world_restart(w, 0);
+    world_pass(w, APP_SETTLE);
+    world_change(w, 0, COMMAND_KIND_START, "app-db", /* count= */ 0, /* cascade= */ false);
+    world_pass(w, APP_SETTLE);
+    expect_image(w, "pg:16");
+    assert_int_equal(runner.started.action, DATA_UPGRADE_NONE);
     world_free(w);
 }
 
