@@ -114,6 +114,9 @@ static void propose_record(struct home_ctx *x, const struct ulid *id, const stru
 {
     struct volume_pool pool = x->first->pool;
 
+    /* A promotion that was requested under the protection has accepted no loss. */
+    if (sync_record_is_protected(x->record) && !ulid_equal(&pool.promote, &x->first->home))
+        pool.promote = (struct ulid){0};
     pool.sync.id = *id;
     pool.sync.standby = standby ? *standby : (struct ulid){0};
     if (!ulid_is_zero(&x->report.offer.volume))

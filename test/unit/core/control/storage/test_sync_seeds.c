@@ -272,6 +272,31 @@ static void test_only_force_promotes_a_copy_that_lacks_commits(void **state)
     cluster_free(s.w);
 }
 
+/* The chosen standby reboots before it takes over. The home returns, and records that it is alone. */
+static void test_a_promotion_without_force_ends_with_the_protection(void **state)
+{
+    (void)state;
+    struct scene s = begin_protected("ab", 1);
+
+    pool_disks_settings(s.w)->stalled_steps = 1u << SYNC_STEP_SEAL;
+    cluster_isolate(s.w, s.home);
+    world_pass(s.w, 15 * KITH_SEC);
+    request_promotion(&s, /* force= */ false);
+    world_pass(s.w, 2 * KITH_SEC);
+    assert_false(ulid_is_zero(&get_volume(s.w)->pool.promote));
+    cluster_power_off(s.w, s.standby);
+    pool_disks_settings(s.w)->stalled_steps = 0;
+    world_pass(s.w, KITH_MIN);
+    cluster_heal(s.w);
+    world_restart(s.w, s.standby);
+    /* No standby may ever see the request together with a record that permits a loss. */
+    world_until(s.w, ulid_is_zero(&get_volume(s.w)->pool.sync.standby), KITH_MIN);
+    assert_true(ulid_is_zero(&get_volume(s.w)->pool.promote));
+    expect_protection(s.w, KITH_MIN);
+    assert_true(is_home(&s, s.home));
+    cluster_free(s.w);
+}
+
 static void test_only_force_undoes_a_restore(void **state)
 {
     (void)state;
@@ -635,6 +660,7 @@ int main(void)
         cmocka_unit_test(test_a_session_outlives_restarts_of_both_daemons),
         cmocka_unit_test(test_a_rebooted_standby_waits_for_the_home),
         cmocka_unit_test(test_only_force_promotes_a_copy_that_lacks_commits),
+        cmocka_unit_test(test_a_promotion_without_force_ends_with_the_protection),
         cmocka_unit_test(test_only_force_undoes_a_restore),
         cmocka_unit_test(test_a_stopped_database_stays_protected),
         cmocka_unit_test(test_a_one_off_container_starts_after_the_protection_at_rest_has_ended),
