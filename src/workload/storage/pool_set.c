@@ -17,7 +17,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define STUCK_MAX 4 /* a snapshot cannot be deleted while it is being sent */
+/* A snapshot cannot be deleted while it is being sent, and a transfer of a saved one holds all of them. */
+#define STUCK_MAX      4
+#define STUCK_AFTER_MS (INT64_C(10) * 60 * 1000)
 
 char *pool_set_path(struct pool_set *s, const char *format, ...)
 {
@@ -257,10 +259,13 @@ void pool_set_prune_snapshots(struct pool_set *s)
         if (is_kept(s->order, all.items[i].name) ||
             (s->order->for_realm && was_sent(s, all.items[i].name)))
             continue;
+        struct ulid id;
+
         if (pool_subvolume_delete(&s->pool, pool_set_path(s, "snap/%s/d", all.items[i].name)))
             (void)rmdir(all.items[i].path);
         else
-            stuck++;
+            stuck += ulid_parse(&id, bytes_str(all.items[i].name)) != 0 ||
+                     ulid_ms(&id) < ulid_ms(&s->order->snapshot.id) - STUCK_AFTER_MS;
     }
     if (stuck > STUCK_MAX)
         set_warning(s, buf_cstr(&s->job->why));

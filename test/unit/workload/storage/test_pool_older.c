@@ -4,6 +4,7 @@
 #include "../../daemon/store/temp_dir.h"
 #include "test.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #define MINUTE_MS INT64_C(60000)
@@ -43,21 +44,36 @@ static bool keeps(struct standby *s, const char *contents)
     return false;
 }
 
+static void set_up(struct standby *s)
+{
+    *s = (struct standby){.set = {.job = &s->job, .order = &s->order}};
+    temp_dir_create(&s->dir);
+    rng_seed(&s->rng, 1);
+    /* Without a `parent_dir`, the free space of the machine plays no part. */
+    s->set.pool =
+        (struct pool){.job = &s->job,
+                      .parent_dir = "",
+                      .root = arena_printf(&s->job.mem, "%s", temp_dir_path(&s->dir, ".")),
+                      .no_btrfs_reason = "a test"};
+    s->set.directory =
+        arena_printf(&s->job.mem, "%s/%s", s->set.pool.root, ulid_text(&s->order.set).s);
+    assert_true(backup_job_mkdir(&s->job, s->set.directory));
+    assert_true(backup_job_mkdir(&s->job, pool_set_path(&s->set, "snap")));
+}
+
+static void tear_down(struct standby *s)
+{
+    buf_deinit(&s->job.why);
+    arena_deinit(&s->job.mem);
+    temp_dir_remove(&s->dir);
+}
+
 static void test_the_data_from_before_a_quiet_time_outlast_a_mistake(void **state)
 {
     (void)state;
-    struct standby s = {.set = {.job = &s.job, .order = &s.order}};
+    struct standby s;
 
-    temp_dir_create(&s.dir);
-    rng_seed(&s.rng, 1);
-    /* Without a `parent_dir`, the free space of the machine plays no part. */
-    s.set.pool = (struct pool){.job = &s.job,
-                               .parent_dir = "",
-                               .root = arena_printf(&s.job.mem, "%s", temp_dir_path(&s.dir, ".")),
-                               .no_btrfs_reason = "a test"};
-    s.set.directory = arena_printf(&s.job.mem, "%s/%s", s.set.pool.root, ulid_text(&s.order.set).s);
-    assert_true(backup_job_mkdir(&s.job, s.set.directory));
-    assert_true(backup_job_mkdir(&s.job, pool_set_path(&s.set, "snap")));
+    set_up(&s);
     receive(&s, 31, "draft");
     receive(&s, 33, "final");
     assert_true(keeps(&s, "draft"));
@@ -66,15 +82,32 @@ static void test_the_data_from_before_a_quiet_time_outlast_a_mistake(void **stat
         receive(&s, minute, "mistake");
         assert_true(keeps(&s, "final"));
     }
-    buf_deinit(&s.job.why);
-    arena_deinit(&s.job.mem);
-    temp_dir_remove(&s.dir);
+    tear_down(&s);
+}
+
+static void test_snapshots_that_are_read_are_a_problem_only_after_a_while(void **state)
+{
+    (void)state;
+    struct standby s;
+
+    set_up(&s);
+    for (int64_t minute = 31; minute < 38; minute++) {
+        receive(&s, minute, "files");
+        assert_true(pool_subvolume_pin(pool_set_snapshot_path(&s.set, &s.order.snapshot.id)));
+    }
+    pool_set_prune_snapshots(&s.set);
+    assert_int_equal(s.set.result.warning.len, 0);
+    receive(&s, 50, "files");
+    pool_set_prune_snapshots(&s.set);
+    assert_non_null(strstr(arena_str(&s.job.mem, s.set.result.warning), "it is being read"));
+    tear_down(&s);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_data_from_before_a_quiet_time_outlast_a_mistake),
+        cmocka_unit_test(test_snapshots_that_are_read_are_a_problem_only_after_a_while),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
