@@ -73,7 +73,7 @@ def backup_restore(page, lab):
 
 @scenario("docs/guides/operate/postgres-restore.md", servers=1, setup=False)
 def postgres_restore(page, _lab):
-    for start in ("kith restore -p shop", "kith restore -p staging"):  # the lab's images have no PostgreSQL
+    for start in ("kith restore -p shop", "kith deploy", "kith restore -p staging"):  # the lab's images have no PostgreSQL
         page.delegate(start, "test/cluster/data/long_postgres_restore.py")
 
 

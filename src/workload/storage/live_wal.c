@@ -80,7 +80,7 @@ struct bytes live_wal_find_pgdata(struct backup_job *job)
                                   wal.layout.pgdata.len ? "/" : "", BYTES_ARG(wal.layout.pgdata)));
 }
 
-uint32_t live_wal_read_timeline(struct backup_job *job, struct bytes pgdata)
+struct postgres_control live_wal_read_control(struct backup_job *job, struct bytes pgdata)
 {
     struct postgres_control control = {0};
     struct postgres_wal wal;
@@ -91,7 +91,7 @@ uint32_t live_wal_read_timeline(struct backup_job *job, struct bytes pgdata)
     close_if_open(dir);
     postgres_wal_close(&wal);
     buf_reset(&job->why);
-    return control.timeline;
+    return control;
 }
 
 /* ---- a copy ---- */

@@ -5,6 +5,7 @@
  * (workload/runtime/postgres_wal.h) or, while the server is stopped, in its pg_wal.
  */
 #include "workload/storage/backup_job.h"
+#include "workload/storage/wal_marks.h"
 
 /*
  * The task `watch`, for core/control/storage/wal_watch.h. It deletes the segments that the last backup has made
@@ -23,8 +24,8 @@ static inline bool live_wal_may_continue(const struct backup_job *job)
 
 /* Returns the data directory of the running server as a path in a snapshot, or nothing. */
 struct bytes live_wal_find_pgdata(struct backup_job *job);
-/* Returns the timeline of the present data at this path, or 0. */
-uint32_t live_wal_read_timeline(struct backup_job *job, struct bytes pgdata);
+/* Returns the control file of the present data at this path, or zeros. */
+struct postgres_control live_wal_read_control(struct backup_job *job, struct bytes pgdata);
 /* Copies the WAL from `parent` up to now into the empty directory `target`, as whole segments, and sets *ret to its
  * end. Fails if the WAL does not continue that mark. */
 bool live_wal_copy(struct backup_job *job, struct wal_mark *ret, const struct wal_mark *parent,

@@ -245,15 +245,15 @@ static bool complete_download(struct backup_job *job, const struct restore_paths
 }
 
 /* Removes the local copy, whose data is about to be replaced, because the snapshot may need the space. */
-static bool fetch_snapshot(struct restic *r, const struct restic_snapshot *s,
-                           const struct restore_paths *paths)
+static bool fetch_snapshot(struct restic *r, const struct restic_snapshots *all,
+                           const struct restic_snapshot *s, const struct restore_paths *paths)
 {
     struct backup_job *job = r->job;
 
     job->result.snapshot = bytes_of(s->id, strnlen(s->id, RESTIC_SHORT_ID));
     job->result.time_ms = s->time_ms;
-    return check_parts_match(job, s) && local_copy_remove(job) &&
-           backup_snapshot_delete(job, job->order.workspace) &&
+    return check_parts_match(job, s) && wal_replay_check_version(job, all, s) &&
+           local_copy_remove(job) && backup_snapshot_delete(job, job->order.workspace) &&
            backup_job_remove(job, paths->download) && download_snapshot(r, s, paths);
 }
 
@@ -262,7 +262,7 @@ static bool fetch_and_replay(struct restic *r, const struct restic_snapshots *al
 {
     struct backup_job *job = r->job;
     struct wal_replay replay;
-    bool ok = wal_replay_prepare(&replay, r, all) && fetch_snapshot(r, replay.base, paths) &&
+    bool ok = wal_replay_prepare(&replay, r, all) && fetch_snapshot(r, all, replay.base, paths) &&
               reserve_space(job, paths, wal_replay_estimate_bytes(&replay)) &&
               wal_replay_run(&replay, job, paths->download);
 
@@ -280,7 +280,7 @@ bool restoring_fetch(struct backup_job *job)
         return false;
     bool ok = wal_replay_is_ordered(job)
                   ? fetch_and_replay(&r, &all, &paths)
-                  : (s = choose_snapshot(job, &all)) && fetch_snapshot(&r, s, &paths);
+                  : (s = choose_snapshot(job, &all)) && fetch_snapshot(&r, &all, s, &paths);
 
     if (ok && complete_download(job, &paths)) {
         wal_saving_save_tail(&r, &all);

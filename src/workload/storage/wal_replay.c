@@ -67,6 +67,24 @@ static const char *format_time(struct backup_job *job, int64_t ms)
     return ret;
 }
 
+bool wal_replay_check_version(struct backup_job *job, const struct restic_snapshots *all,
+                              const struct restic_snapshot *snapshot)
+{
+    if (!job->order.postgres)
+        return true;
+    struct wal_chain chain = wal_chain_read(all, job->order.slot, &job->mem);
+    const struct wal_link *link = wal_chain_find_link(&chain, snapshot);
+    uint32_t running = live_wal_read_control(job, live_wal_find_pgdata(job)).catalog;
+
+    return !link || !running || link->mark.catalog == running ||
+           backup_job_fail(
+               job,
+               "the snapshot %.*s is of another major version of PostgreSQL than the "
+               "running server, so nothing was changed. Return to that version first, as "
+               "with `kith rollback --with-data`, or stop the service to restore it anyway",
+               RESTIC_SHORT_ID, snapshot->id);
+}
+
 /* ---- the WAL ---- */
 
 static bool fail_outside(struct backup_job *job, const struct wal_chain *chain)
@@ -80,13 +98,14 @@ static bool fail_outside(struct backup_job *job, const struct wal_chain *chain)
     for (uint32_t i = found.windows_n > WINDOWS_QUOTED ? found.windows_n - WINDOWS_QUOTED : 0;
          i < found.windows_n; i++)
         covered = arena_printf(&job->mem, "%s%s %s to %s", covered,
-                               *covered ? ", and" : ". The repository has the WAL from",
+                               *covered ? ", and" : ". The newest backups have the WAL from",
                                format_time(job, found.windows[i].from_ms + 999),
                                format_time(job, found.windows[i].until_ms));
-    return backup_job_fail(job,
-                           "%s is outside the window that `kith backups` shows, so nothing was "
-                           "changed%s. --snapshot restores a backup as it is",
-                           format_time(job, job->order.at_ms), covered);
+    return backup_job_fail(
+        job,
+        "%s is outside the windows that `kith backups -o wide` shows, so nothing was "
+        "changed%s. --snapshot restores a backup as it is",
+        format_time(job, job->order.at_ms), covered);
 }
 
 static bool move_segments(int from, int to, struct arena *mem)
@@ -189,7 +208,7 @@ bool wal_replay_prepare(struct wal_replay *ret, struct restic *r,
         close(archive);
     if (!ok)
         return false;
-    ret->highest_timeline = live_wal_read_timeline(job, ret->mark.pgdata);
+    ret->highest_timeline = live_wal_read_control(job, ret->mark.pgdata).timeline;
     for (size_t i = 0; i < chain.count; i++) {
         if (chain.links[i].mark.timeline > ret->highest_timeline)
             ret->highest_timeline = chain.links[i].mark.timeline;

@@ -22,6 +22,9 @@ static inline bool wal_replay_is_ordered(const struct backup_job *job)
     return job->order.postgres && job->order.postgres->replay.len;
 }
 
+/* Fails if the snapshot is known to have data that the running server's image cannot open. */
+bool wal_replay_check_version(struct backup_job *job, const struct restic_snapshots *all,
+                              const struct restic_snapshot *snapshot);
 /* Chooses the backup, and puts its WAL into the workspace. Fails if the time is in no window, or the WAL has a gap. */
 bool wal_replay_prepare(struct wal_replay *ret, struct restic *r,
                         const struct restic_snapshots *all);

@@ -121,10 +121,10 @@ class Database:
     def restore(self, at, *more):
         return self.hosts.kith("restore", self.service, "--at", format_time(at), *more)
 
-    def expect_refusal(self, reason, at):
+    def expect_refusal(self, reason, at=None, snapshot=None):
         started = self.sql("SELECT pg_postmaster_start_time()")
         try:
-            output = "it has succeeded: " + self.restore(at)
+            output = "it has succeeded: " + (self.restore(at) if at else self.hosts.kith("restore", self.service, "--snapshot", snapshot))
         except Failed as refusal:
             output = str(refusal)
         expect_in("the refusal", reason, output)
@@ -344,10 +344,13 @@ def major_upgrade(lab):
     db.await_window(since=at)
     with ledger.writing():
         upgraded = pass_second()
+    db.expect_refusal("another major version", at)
     lab.hosts.kith("rollback", db.service, "--with-data")
     expect("a backup reaches the rollback", any(parse_time(s["time"]) <= upgraded <= parse_time(s["replays_until"])
                                                 for s in db.snapshots() if s["replays_until"]), True)
     db.await_window(since=upgraded)
+    newer = [s for s in db.snapshots() if parse_time(s["time"]) <= upgraded][-1]
+    db.expect_refusal("another major version", snapshot=newer["id"])
     ledger.restore(at)
     lab.hosts.kith("down", db.name, "--volumes")
 

@@ -75,6 +75,8 @@ static const char *select_snapshot(struct cmd_txn *cmd, const struct service *s,
         return "the previous version starts the same process, so no snapshot was taken between them";
     const struct volume_snapshot *snapshot = find_snapshot(cmd, s, next_volume, previous);
 
+    if (!snapshot && ulid_equal(previous, &s->row.spec))
+        return "no snapshot is left from before the update that has failed. To go further back, name a version that `kith rollout` lists";
     if (!snapshot)
         return "no snapshot is left from the end of the previous version: `kith volume snapshots` lists those that exist";
     *ret = snapshot->id;
