@@ -54,7 +54,7 @@ mkdir -m 1777 root/tmp
 printf 'root:x:0:0::/:/bin/sh\npostgres:x:999:999::/tmp:/bin/sh\n' >root/etc/passwd
 add $PROGRAMS/psql $PROGRAMS/pg_isready
 tar --numeric-owner -C root -cvf client.tar . | grep -v '/$' >client.list
-add $PROGRAMS/postgres $PROGRAMS/initdb $PROGRAMS/../lib/plpgsql.so $PROGRAMS/../lib/dict_snowball.so
+add $PROGRAMS/postgres $PROGRAMS/initdb $PROGRAMS/pg_receivewal $PROGRAMS/../lib/plpgsql.so $PROGRAMS/../lib/dict_snowball.so
 mkdir -p root/usr/share/zoneinfo root/dev
 cp -r "$DATABASES/usr/share/postgresql" root/usr/share
 install -D /bin/busybox root/bin/sh

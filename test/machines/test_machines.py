@@ -19,6 +19,8 @@ import copy_steps  # noqa: E402
 import daemon_steps  # noqa: E402
 import host_steps  # noqa: E402
 import outage_steps  # noqa: E402
+import postgres_snapshots  # noqa: E402
+import postgres_steps  # noqa: E402
 import pressure_steps  # noqa: E402
 import shop  # noqa: E402
 import snapshots  # noqa: E402
@@ -39,6 +41,7 @@ STARTS_FROM = {
     host_steps.late_disk: joined,
     **chain(joined, *stack_steps.STEPS),
     **chain(joined, *copy_steps.STEPS),
+    **chain(joined, *postgres_steps.STEPS),
     daemon_steps.installed: booted,
     **dict.fromkeys(daemon_steps.STEPS, daemon_steps.installed),
 }
@@ -80,6 +83,7 @@ def main():
         raise Skipped("this needs root on amd64, and `scripts/setup machines`")
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)  # so that the machines are turned off
+    postgres_snapshots.program("postgres")
     with Lab(built_packages()["kith"]) as lab:
         lab.start()
         return story(*(functools.wraps(step)(lambda step=step: run_step(lab, step)) for step in select(lab, sys.argv[1:])))
