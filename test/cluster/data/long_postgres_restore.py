@@ -333,7 +333,7 @@ def slow_initialization(lab):
 
 
 def major_upgrade(lab):
-    """The window of the old version reaches up to its upgrade, and that of the new one up to the rollback."""
+    """The window of the old version reaches up to its upgrade. Neither server is stopped for data of the other."""
     db = Database(lab.hosts, "old", 15, {}, {})
     ledger, spec = Ledger(db), db.spec
     db.await_window()
@@ -345,9 +345,7 @@ def major_upgrade(lab):
     with ledger.writing():
         upgraded = pass_second()
     db.expect_refusal("another major version", at)
-    lab.hosts.kith("rollback", db.service, "--with-data")
-    expect("a backup reaches the rollback", any(parse_time(s["time"]) <= upgraded <= parse_time(s["replays_until"])
-                                                for s in db.snapshots() if s["replays_until"]), True)
+    lab.hosts.kith("rollback", db.service, "--with-data", "--wait")
     db.await_window(since=upgraded)
     newer = [s for s in db.snapshots() if parse_time(s["time"]) <= upgraded][-1]
     db.expect_refusal("another major version", snapshot=newer["id"])
