@@ -10,6 +10,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE / path) for path in ("../../../scripts/lib", "../../support/labs")]
@@ -274,6 +275,7 @@ def it_ends_before_production_runs_short(lab):
     lab.run("exec", "notes-app", "--", "dd", "if=/dev/urandom", "of=/data/large", "bs=1M", "count=100", "conv=fsync")
     disk = shutil.disk_usage(data)
     sh("fallocate", "-l", str(disk.free - disk.total * 3 // 20 - (70 << 20)), data + "/ballast2")
+    time.sleep(3)  # until its next sample, the host takes those two writes for a steady writer, and cancels any rehearsal
     has(lab.release("--rehearse", status=1), "the clone needs")
     sh("rm", data + "/ballast", data + "/ballast2")
     lab.run("exec", "notes-app", "--", "rm", "/data/large")
