@@ -492,7 +492,7 @@ static bool add_watch(struct server *v, int inotify, const char *name, uint32_t 
                              mask | IN_DONT_FOLLOW) >= 0;
 }
 
-/* Without a change, a failed check is no reason to end the protection. The arena is its own, since a watch runs for months. */
+/* Without a change, a failed check does not end the protection. The arena is its own: a watch runs for months. */
 static bool recheck_settings(const struct server *v, struct watch *w)
 {
     struct arena mem = {0};
