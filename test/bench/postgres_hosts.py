@@ -47,6 +47,7 @@ class Client:
         self.options = {"host": address, "port": port, "user": "postgres", "password": PASSWORD, **LOSS_OF_CONNECTION}
         self.acknowledged: list[tuple[float, int]] = []
         self.current: object = None  # the newest connection
+        self.reconnects = True
         self.stopped = threading.Event()
         wait("the table", self.create_table, 120, 0.5)
         threading.Thread(target=self.keep_connected, daemon=True).start()
@@ -83,7 +84,7 @@ class Client:
 
     def keep_connected(self) -> None:
         while not self.stopped.wait(RECONNECT_S):
-            if not self.acknowledged or self.acknowledged[-1][0] < time.monotonic() - RECONNECT_S:
+            if self.reconnects and (not self.acknowledged or self.acknowledged[-1][0] < time.monotonic() - RECONNECT_S):
                 threading.Thread(target=self.insert, daemon=True).start()
 
     def await_commit(self) -> None:

@@ -155,9 +155,11 @@ def stall_admission(shop):
     """Commits wait for a new receiver, but the checkpoints that would prove it do not complete."""
     home, standby, third, client = begin(shop)
     session, checkpointer = session_of(client), home.shell("pgrep -f '^postgres: checkpointer'").strip()
+    client.reconnects = False  # only the checkpointer releases waiting commits, so it would take every connection
     home.shell(f"kill -STOP {checkpointer}")
     standby.shell(f"kill -9 {shop.receivers(standby)[0]}")
     wait("the next gate", lambda: session_of(client) not in ("", session), 120, 0.2)
+    client.reconnects = True
     expect("protected", shop.volume()["sync"]["protected"], False)
     return home, standby, third, client, checkpointer
 

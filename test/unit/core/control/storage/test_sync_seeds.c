@@ -1,6 +1,7 @@
 /* Synchronous replication under single and random faults. sync_model.h and pool_disks.h have the invariants.
  * KITH_SEED and KITH_SEEDS choose the seeds. With -DKITH_PLANT, each step of the protocol is shown to be needed. */
 #include "copy_cluster.h"
+#include "core/control/storage/copy_convert.h"
 #include "lib/base/plant.h"
 #include "lib/base/rng.h"
 
@@ -507,7 +508,9 @@ static uint32_t run_seed(uint64_t seed)
     heal(&r);
     world_pass(r.w, 10 * KITH_SEC);
     apply(&r);
-    bool has_recovered = await_protection(r.w, 6 * KITH_MIN);
+    /* A conversion stops the database, so a failed one is repeated only after a long time. */
+    bool is_delayed = get_volume(r.w) && get_volume(r.w)->conversion_failed;
+    bool has_recovered = await_protection(r.w, 6 * KITH_MIN + is_delayed * CONVERT_RETRY_SWITCH);
     uint32_t merges = sync_model_counts(r.w)->merges;
 
     if (!has_recovered || world_logged(r.w, "WRONG", 0)) {
