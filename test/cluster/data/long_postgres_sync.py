@@ -291,7 +291,7 @@ def a_reloaded_file_ends_the_protection(shop):
     wait("the reason", lambda: "synchronous_commit=off" in shop.volume()["problem"], 30, 0.5)
     client.administer("ALTER SYSTEM SET synchronous_standby_names = 'kith_stale'", "SELECT pg_reload_conf()")
     wait("the stale gate's removal", lambda: "kith_stale" not in run_in_container(shop, "cat $PGDATA/postgresql.auto.conf"), 60, 0.5)
-    run_in_container(shop, "sed -i '$d' $PGDATA/postgresql.conf; su postgres -c \"$(command -v pg_ctl) reload\"")
+    run_in_container(shop, "sed -i '$d' $PGDATA/postgresql.conf; kill -HUP $(head -n 1 $PGDATA/postmaster.pid)")
     shop.await_protection()
     shop.settle(client)
 
