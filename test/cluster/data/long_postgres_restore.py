@@ -350,6 +350,17 @@ def major_upgrade(lab):
     newer = [s for s in db.snapshots() if parse_time(s["time"]) <= upgraded][-1]
     db.expect_refusal("another major version", snapshot=newer["id"])
     ledger.restore(at)
+
+    # The manual's way to use a backup of the old version with the new one.
+    older, rows = db.snapshots()[-1]["id"], set(db.sql("SELECT n FROM ledger"))
+    db.deploy("--upgrade-data", "db")
+    db.sql("INSERT INTO ledger VALUES (-1) RETURNING n")
+    db.expect_refusal("another major version", snapshot=older)
+    lab.hosts.kith("stop", db.service, "--wait")
+    lab.hosts.kith("restore", db.service, "--snapshot", older)
+    db.deploy("--upgrade-data", "db")
+    expect("the rows", set(db.sql("SELECT n FROM ledger")), rows)
+    expect("the version", db.sql("SELECT current_setting('server_version_num')::int / 10000"), [18])
     lab.hosts.kith("down", db.name, "--volumes")
 
 
