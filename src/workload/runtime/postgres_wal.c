@@ -398,6 +398,17 @@ static bool is_lost(const struct postgres_wal *w)
     return postgres_wal_is_outside(w) && access(postgres_wal_path(w), F_OK) != 0 && errno == ENOENT;
 }
 
+bool postgres_wal_salvage(struct postgres_wal *w)
+{
+    if (!is_lost(w))
+        return postgres_wal_move_back(w);
+    int mirror = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR);
+
+    return close_after(mirror,
+                       (mirror < 0 || set_mirror_aside(w, mirror, mirror)) && remove_layout(w)) ||
+           fail_wal(w, "keep the rest of the lost WAL");
+}
+
 /* Trying again would not help, unlike after a lack of space or memory. */
 static bool is_damage(int error)
 {
@@ -411,20 +422,14 @@ static bool set_holder_aside(const struct postgres_wal *w)
                                                clock_wall_us() / KITH_SEC)) == 0;
 }
 
-bool postgres_wal_salvage(struct postgres_wal *w)
+bool postgres_wal_give_up(struct postgres_wal *w)
 {
-    if (!is_lost(w)) {
-        if (postgres_wal_move_back(w))
-            return true;
-        if (!is_damage(errno) || !postgres_wal_is_outside(w) || !set_holder_aside(w))
-            return false;
-        buf_reset(w->why);
-    }
-    int mirror = open_subdirectory(w->volume, POSTGRES_WAL_MIRROR);
-
-    return close_after(mirror,
-                       (mirror < 0 || set_mirror_aside(w, mirror, mirror)) && remove_layout(w)) ||
-           fail_wal(w, "keep the rest of the lost WAL");
+    if (postgres_wal_salvage(w))
+        return true;
+    if (!is_damage(errno) || !postgres_wal_is_outside(w) || !set_holder_aside(w))
+        return false;
+    buf_reset(w->why);
+    return postgres_wal_salvage(w);
 }
 
 /* ---- out of the volume ---- */

@@ -57,10 +57,12 @@ void postgres_wal_record_server(const struct postgres_wal *w, pid_t pid);
 bool postgres_wal_is_in_use(const struct postgres_wal *w);
 /* Makes the volume an ordinary one. Fails if the WAL is in use, or missing. */
 bool postgres_wal_move_back(struct postgres_wal *w);
-/* Like postgres_wal_move_back(), for data that are about to be replaced or exported. Lost or unreadable WAL is no
- * failure: pg_wal stays a dangling link, and the mirror becomes the directory pg_wal.TIME of the volume. Unreadable WAL
- * stays outside, under a name that ends in .damaged.TIME. */
+/* Like postgres_wal_move_back(), for retained data that are about to be read. Lost WAL is no failure: pg_wal stays a
+ * dangling link, and the mirror becomes the directory pg_wal.TIME of the volume. */
 bool postgres_wal_salvage(struct postgres_wal *w);
+/* The same for data that are about to be replaced. Unreadable WAL counts as lost, and stays outside under a name that
+ * ends in .damaged.TIME. */
+bool postgres_wal_give_up(struct postgres_wal *w);
 bool postgres_wal_set_keeping(struct postgres_wal *w, bool keeps_wal);
 
 /* Brings the mirror up to date, and prunes it. */

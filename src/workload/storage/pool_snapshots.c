@@ -110,7 +110,7 @@ static bool match_volumes(struct snapshot_task *s)
 static bool restore_snapshot(struct snapshot_task *s)
 {
     s->pool.writers_stopped = true;
-    return pool_wal_salvage_all(s->job, s->live) && create_snapshot(s) &&
+    return pool_wal_give_up_all(s->job, s->live) && create_snapshot(s) &&
            pool_subvolume_snapshot(&s->pool, snapshot_path(s, &s->order->source), s->staged,
                                    /* read_only= */ false) &&
            match_volumes(s) && write_label(s, s->staged, &s->order->create) &&

@@ -208,12 +208,12 @@ bool pool_wal_settle(struct backup_job *job, const char *live)
     return run_on_all(job, live, settle_volume);
 }
 
-bool pool_wal_salvage_all(struct backup_job *job, const char *live)
+bool pool_wal_give_up_all(struct backup_job *job, const char *live)
 {
     struct backup_entries all = backup_job_list(job, live);
 
     for (size_t i = 0; i < all.count; i++) {
-        if (is_named_volume(job, all.items[i].name) && !pool_wal_salvage(job, all.items[i].path))
+        if (is_named_volume(job, all.items[i].name) && !pool_wal_give_up(job, all.items[i].path))
             return false;
     }
     return true;
@@ -294,4 +294,9 @@ bool pool_wal_move_back(struct backup_job *job, const char *path)
 bool pool_wal_salvage(struct backup_job *job, const char *path)
 {
     return run_on_volume(job, path, postgres_wal_salvage);
+}
+
+bool pool_wal_give_up(struct backup_job *job, const char *path)
+{
+    return run_on_volume(job, path, postgres_wal_give_up);
 }

@@ -17,16 +17,18 @@ bool pool_wal_copy_parts(struct backup_job *job, bool (*copy)(struct backup_job 
 bool pool_wal_update(struct backup_job *job, const char *live);
 /* Moves the WAL back into volumes whose server has not done that. One that is in use is only mirrored. */
 bool pool_wal_settle(struct backup_job *job, const char *live);
-/* pool_wal_salvage() for a generation that is about to be replaced. */
-bool pool_wal_salvage_all(struct backup_job *job, const char *live);
+/* pool_wal_give_up() for a generation that is about to be replaced. */
+bool pool_wal_give_up_all(struct backup_job *job, const char *live);
 /* Fails if a volume has lost its WAL. */
 bool pool_wal_check(struct backup_job *job, const char *live);
 /* Deletes the WAL of a generation that is about to be deleted, or of one volume in it. `volume` may be NULL. */
 bool pool_wal_delete(struct backup_job *job, const char *live, const struct ulid *volume);
 
 /* For the named volume whose directory is `path`, while no server runs. They grow the pool, and fail if the WAL still
- * cannot be moved back. The second accepts lost WAL, for files that are about to be replaced or exported. */
+ * cannot be moved back. The second accepts lost WAL. The third is for files that are about to be replaced, and also
+ * accepts unreadable WAL. */
 bool pool_wal_move_back(struct backup_job *job, const char *path);
 bool pool_wal_salvage(struct backup_job *job, const char *path);
+bool pool_wal_give_up(struct backup_job *job, const char *path);
 
 #endif

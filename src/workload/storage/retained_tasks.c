@@ -120,7 +120,7 @@ bool retained_prepare_target(struct backup_job *job, const struct data_ref *targ
     if (!path || !retained_check_target(job, target))
         return false;
     lineage_make_parents(path);
-    return target->directory.len || (pool_wal_salvage(job, path) && backup_job_mkdir(job, path));
+    return target->directory.len || (pool_wal_give_up(job, path) && backup_job_mkdir(job, path));
 }
 
 /* One volume or data directory of a restore. */

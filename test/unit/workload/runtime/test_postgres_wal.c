@@ -470,7 +470,7 @@ static void test_only_lost_wal_is_given_up(void **state)
     start_server(&f, /* keeps_wal= */ false);
     stop_server(&f);
     wal_writer_run("cd %s; mv wal mirror; touch wal", f.volume);
-    assert_false(postgres_wal_salvage(&f.wal));
+    assert_false(postgres_wal_give_up(&f.wal));
     assert_true(wal_writer_matches(&f.writer, postgres_wal_path(&f.wal), 0, f.writer.stream.len));
     wal_writer_run("cd %s; rm -r wal %s/data/_wal; mv mirror wal", f.volume, f.top);
     expect_success(&f, postgres_wal_salvage(&f.wal));
@@ -487,10 +487,10 @@ static void test_damage_prevents_no_restore(void **state)
     set_up(&f, 1);
     start_server(&f, /* keeps_wal= */ false);
     wal_writer_run("rm -r %s/wal", f.volume);
-    assert_false(postgres_wal_salvage(&f.wal)); /* it is in use */
+    assert_false(postgres_wal_give_up(&f.wal)); /* it is in use */
     stop_server(&f);
-    assert_false(postgres_wal_move_back(&f.wal));
-    expect_success(&f, postgres_wal_salvage(&f.wal));
+    assert_false(postgres_wal_salvage(&f.wal)); /* an export must not lack its WAL silently */
+    expect_success(&f, postgres_wal_give_up(&f.wal));
     wal_writer_run("cd %s; test \"$(ls %s)\" = data && mv data/_wal/*.damaged.*/wal kept", f.top,
                    f.volume);
     assert_true(
