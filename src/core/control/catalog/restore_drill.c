@@ -7,6 +7,7 @@
 
 #define ORIGIN_KEY         "kith.restore-drill"
 #define NAME_INFIX         "-drill-"
+#define VOLUME_INFIX       ".scratch."
 #define NAME_DIGITS        6
 #define SHORTENED_NAME_MIN 60 /* minimum length of a name that stack_full_name() has shortened */
 
@@ -39,8 +40,13 @@ struct bytes restore_drill_prefix(const struct service_spec *scratch, struct are
 {
     struct bytes stack = scratch->stack.name;
 
-    return bytes_str(arena_printf(mem, "%s%s" BYTES_FMT ".scratch.", arena_str(mem, stack),
+    return bytes_str(arena_printf(mem, "%s%s" BYTES_FMT VOLUME_INFIX, arena_str(mem, stack),
                                   stack.len ? "_" : "", BYTES_ARG(restore_drill_origin(scratch))));
+}
+
+bool restore_drill_is_scratch_volume(struct bytes name, struct arena *mem)
+{
+    return strstr(arena_str(mem, name), VOLUME_INFIX) != NULL;
 }
 
 static bool is_backed_up(const struct service_spec *source, struct bytes volume)

@@ -24,5 +24,7 @@ struct bytes restore_drill_origin(const struct service_spec *spec);
 /* Returns, in `mem`, the prefix of the scratch volumes' names, which is the same for every drill of a service. The
  * rest of a name is the volume's directory in a snapshot. */
 struct bytes restore_drill_prefix(const struct service_spec *scratch, struct arena *mem);
+/* Whether the name has such a prefix. */
+bool restore_drill_is_scratch_volume(struct bytes name, struct arena *mem);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/transition.h"
 #include "core/control/catalog/volume_sizes.h"
@@ -17,6 +18,7 @@
 #include "core/control/storage/stored_rows.h"
 #include "core/control/storage/volume_clone.h"
 #include "lib/base/emptied.h"
+#include "lib/base/rehearsal_names.h"
 
 /* The task key for tasks that are not part of a move. */
 static const struct ulid no_move;
@@ -122,11 +124,25 @@ static void prepare_instances(struct volume_ctx *w)
 
 /* ---- the volume's directory ---- */
 
+/* The voters may decide on a volume only after a cancelled drill or rehearsal has removed all those that it saw. Such a
+ * volume has no data yet. If its service merely has not arrived here, the host of that service proposes it again. */
+static bool is_abandoned_scratch(struct volume_ctx *w, const struct volume *v)
+{
+    return (rehearsal_name_matches(v->stack) ||
+            ((v->stack.len || v->service.len) &&
+             restore_drill_is_scratch_volume(v->name, &w->draft.mem))) &&
+           !volume_ctx_find_service(w, v);
+}
+
 /* `seed` is the digest of the blob with the volume's initial files, if any. */
 static void create_volume(struct volume_ctx *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &no_move);
 
+    if (task->state != TASK_RUNNING && is_abandoned_scratch(w, v)) {
+        volume_ctx_remove(w, v);
+        return;
+    }
     if (task->state == TASK_DONE) {
         struct volume *next = volume_draft_edit(&w->draft, v);
 

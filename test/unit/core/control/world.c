@@ -232,7 +232,7 @@ static void take_send(struct node *n, const struct effect *e)
         if (!bytes_equal_str(e->send.uri, w->nodes[k].bulk) || !connected(n, &w->nodes[k]))
             continue;
         p.payload = keep(e->send.frame);
-        world_later(w, k, LATENCY, p);
+        world_later(w, k, LATENCY + w->send_delay_us, p);
     }
 }
 

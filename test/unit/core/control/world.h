@@ -93,6 +93,7 @@ struct world {
     kith_time busy_until_us;        /* until then every instance has a request to answer */
     kith_time start_times_ahead_us; /* added to the start time that new processes report */
     kith_time reply_delay_us;       /* added to each response of one host to another */
+    kith_time send_delay_us;        /* added to each request of one host to another */
     bool opened; /* processes with MODE=closed or "one port" listen on all ports */
     struct node nodes[WORLD_NODES_MAX];
     unsigned nodes_n;

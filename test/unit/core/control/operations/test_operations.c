@@ -434,6 +434,25 @@ static void a_drill_leaves_nothing(void **state)
     run_with_faults((struct scenario){start_drill, check_drill, .hosts = 3}, /* has_home= */ true);
 }
 
+static void a_volume_that_is_decided_after_a_cancelled_drill_is_removed(void **state)
+{
+    (void)state;
+    for (unsigned writes = 1; writes <= 4; writes++) {
+        struct scene s = set_up(3, /* has_snapshots= */ false);
+
+        s.w->send_delay_us = 2 * KITH_SEC;
+        start_drill(&s);
+        assert_true(await_writes(&s, writes));
+        world_pass(s.w, 500 * KITH_MS);
+        inject_fault(&s, FAULT_CANCEL);
+        await_end(&s);
+        s.w->send_delay_us = 0;
+        world_pass(s.w, 2 * SETTLE);
+        check_drill(&s, /* has_succeeded= */ false);
+        cluster_free(s.w);
+    }
+}
+
 static void start_clone(struct scene *s)
 {
     ask(s, s->coordinator, WIRE_START_CLONE,
@@ -474,6 +493,7 @@ int main(void)
         cmocka_unit_test(a_repeated_command_joins_and_another_is_refused),
         cmocka_unit_test(an_unreadable_repository_changes_nothing_and_history_is_bounded),
         cmocka_unit_test(a_drill_leaves_nothing),
+        cmocka_unit_test(a_volume_that_is_decided_after_a_cancelled_drill_is_removed),
         cmocka_unit_test(a_clone_gets_all_volumes_or_none),
     };
 
