@@ -32,6 +32,7 @@ ROWS = [
     " of {SEALED_VALUE_MAX:size} each",
     "ingress names of a service | {INGRESS_NAMES_MAX}",
     "records of the name of `kith ingress dns` | {DNS_PLAN_RECORDS_MAX}. Further hosts get none",
+    "expiring tokens in `kith status` and in alerts | the {EXPIRING_TOKENS_MAX} that expire first. The status counts the others",
     "certificate orders in three hours | {ORDER_CLUSTER_MAX}",
     "certificates for new names in a week, without `run` on `cluster` | {ORDER_TEAM_MAX} for a set of roles, {ORDER_NON_ADMIN_MAX} in all",
     "layers of an image | {IMAGES_LAYERS_MAX}",

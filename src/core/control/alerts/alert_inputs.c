@@ -608,16 +608,14 @@ static void collect_receivers(struct metric_batch *out, const struct catalog *c,
 /* A token that was made for less than the time of the warning would fire the alert at once. */
 static void collect_tokens(struct metric_batch *out, const struct turn *t)
 {
-    struct token_row tokens[EXPIRING_TOKENS_MAX];
+    struct expiring_tokens all;
     int64_t now_ms = t->wall_us / KITH_MS;
 
-    for (uint32_t k = 0, n = expiring_tokens_list(tokens, t->state, now_ms, out->mem); k < n; k++) {
-        if (tokens[k].created_ms < tokens[k].expires_ms - 2 * TOKEN_WARNING_MS)
-            add_metric(
-                out,
-                arena_printf(out->mem, "token/" BYTES_FMT "/left", BYTES_ARG(tokens[k].accessor)),
-                (uint64_t)(tokens[k].expires_ms - now_ms) * FIXED_ONE, METRIC_UNIT_MS);
-    }
+    expiring_tokens_list(&all, t->state, now_ms, 2 * TOKEN_WARNING_MS, out->mem);
+    for (const struct token_row *token = all.items; token < all.items + all.count; token++)
+        add_metric(out,
+                   arena_printf(out->mem, "token/" BYTES_FMT "/left", BYTES_ARG(token->accessor)),
+                   (uint64_t)(token->expires_ms - now_ms) * FIXED_ONE, METRIC_UNIT_MS);
 }
 
 static void collect_upkeep(struct metric_batch *out, const struct catalog *c, const struct turn *t)

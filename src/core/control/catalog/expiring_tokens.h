@@ -5,11 +5,19 @@
 #include "core/state/state.h"
 #include "core/wire/gen/access.h"
 
-#define TOKEN_WARNING_MS    (14 * INT64_C(86400000))
-#define EXPIRING_TOKENS_MAX 32u
+#define TOKEN_WARNING_MS     (14 * INT64_C(86400000))
+#define TOKEN_SHORT_LIVED_MS (25 * INT64_C(3600000))
+#define EXPIRING_TOKENS_MAX  32u
 
-/* Returns how many are valid now, but not after TOKEN_WARNING_MS. Further ones are not listed. Allocates in `mem`. */
-uint32_t expiring_tokens_list(struct token_row ret[EXPIRING_TOKENS_MAX], const struct state *state,
-                              int64_t now_ms, struct arena *mem);
+struct expiring_tokens {
+    struct token_row items[EXPIRING_TOKENS_MAX]; /* those that expire first, in that order */
+    uint32_t count;
+    uint32_t omitted;
+};
+
+/* Lists the tokens that are valid now, but not after TOKEN_WARNING_MS, and that were made for more than `lifetime_ms`.
+ * Allocates in `mem`. */
+void expiring_tokens_list(struct expiring_tokens *ret, const struct state *state, int64_t now_ms,
+                          int64_t lifetime_ms, struct arena *mem);
 
 #endif

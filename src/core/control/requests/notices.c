@@ -12,8 +12,8 @@
 #include "core/wire/text.h"
 #include "lib/base/duration.h"
 
-#define CRASH_SHOWN_MS INT64_C(86400000)
-#define HOSTS_MAX      64u /* with a notice each, so that the other checks have room */
+#define CRASH_SHOWN_MS    INT64_C(86400000)
+#define NOTICES_HOSTS_MAX 64u /* notices about single hosts, so that the other checks have room */
 
 struct notices {
     const struct context *c;
@@ -21,6 +21,7 @@ struct notices {
     int64_t now_ms;
     struct notice items[NOTICE_LIST_NOTICES_MAX_ITEMS];
     uint32_t count;
+    uint32_t replaced;
     struct arena mem;
 };
 
@@ -33,6 +34,7 @@ static struct notice *add_notice(struct notices *all, const char *check, const c
 {
     va_list args;
 
+    all->replaced += all->count == NOTICE_LIST_NOTICES_MAX_ITEMS;
     all->count += all->count < NOTICE_LIST_NOTICES_MAX_ITEMS;
     va_start(args, format);
     all->items[all->count - 1] =
@@ -76,12 +78,18 @@ static void check_hosts(struct notices *all)
     int64_t window_ms = reboot_rows_read_window(&window, all->c->catalog.state, &all->mem)
                             ? reboot_window_find_start_ms(&window, all->now_ms)
                             : 0;
+    uint32_t omitted = 0;
 
-    for (const struct member *m = members_first(members); m && all->count < HOSTS_MAX;
-         m = members_next(members, m)) {
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (m->state != MEMBER_STATE_ALIVE || !m->row)
             continue;
-        if (m->row->crashed && m->row->started_ms > all->now_ms - CRASH_SHOWN_MS)
+        bool has_crashed = m->row->crashed && m->row->started_ms > all->now_ms - CRASH_SHOWN_MS;
+
+        if (all->count >= NOTICES_HOSTS_MAX) {
+            omitted += has_crashed || m->row->reboot_required;
+            continue;
+        }
+        if (has_crashed)
             add_notice(
                 all, "daemons",
                 "See `journalctl -u kithd` there. This ends after a day, or when kithd is restarted.",
@@ -93,6 +101,9 @@ static void check_hosts(struct notices *all)
                                  : "Run `kith reboot`, or set a window with `kith reboot window`.",
                        BYTES_FMT " needs a reboot", BYTES_ARG(m->row->name));
     }
+    if (omitted)
+        add_notice(all, "reboots", "See `kith members`.",
+                   "further hosts that need a reboot, or whose kithd has crashed: %u", omitted);
     if (window_ms > all->now_ms)
         add_notice(all, "reboots", NULL, "the window (" BYTES_FMT ") opens in %s",
                    BYTES_ARG(window.cron), print_duration(all, window_ms - all->now_ms));
@@ -103,12 +114,13 @@ static void check_hosts(struct notices *all)
 
 static void check_tokens(struct notices *all)
 {
-    struct token_row tokens[EXPIRING_TOKENS_MAX];
-    uint32_t n = is_permitted(all, ACCESS_PERMISSION_READ, OBJECT_KIND_ACCESS, (struct bytes){0})
-                     ? expiring_tokens_list(tokens, all->c->catalog.state, all->now_ms, &all->mem)
-                     : 0;
+    struct expiring_tokens tokens;
 
-    for (const struct token_row *token = tokens; token < tokens + n; token++)
+    if (!is_permitted(all, ACCESS_PERMISSION_READ, OBJECT_KIND_ACCESS, (struct bytes){0}))
+        return;
+    expiring_tokens_list(&tokens, all->c->catalog.state, all->now_ms, TOKEN_SHORT_LIVED_MS,
+                         &all->mem);
+    for (const struct token_row *token = tokens.items; token < tokens.items + tokens.count; token++)
         set_alert(
             add_notice(all, "tokens",
                        arena_printf(&all->mem,
@@ -117,6 +129,9 @@ static void check_tokens(struct notices *all)
                        "the token of " BYTES_FMT " expires in %s", BYTES_ARG(token->name),
                        print_duration(all, token->expires_ms - all->now_ms)),
             "token-expiring", token->accessor);
+    if (tokens.omitted)
+        add_notice(all, "tokens", "See `kith token list`.", "further tokens that expire soon: %u",
+                   tokens.omitted);
 }
 
 static void check_dns(struct notices *all)
@@ -200,8 +215,11 @@ void notices_on_request(struct control *c, struct turn *t, const struct incoming
     check_hosts(&all);
     check_tokens(&all);
     check_dns(&all);
-    check_drills(&all);
     check_receivers(&all);
+    check_drills(&all);
+    if (all.replaced)
+        add_notice(&all, "drills", "See `kith stacks -o wide`.", "further stacks with drills: %u",
+                   all.replaced + 1);
     notice_list_encode(&out, &(struct notice_list){all.items, all.count});
     reply_send(t, in, WIRE_NOTICE_LIST, &out);
     buf_deinit(&out);

@@ -1143,10 +1143,32 @@ static void a_lasting_token_that_expires_soon_is_an_alert(void **state)
         world_question(w, 1, WIRE_GET_NOTICES, &(struct get_notices){0});
 
     assert_int_equal(list->notices_n, 2);
-    assert_true(bytes_equal_str(list->notices[0].subject, "ci"));
-    assert_true(bytes_equal_str(list->notices[1].subject, "weekly"));
+    assert_true(bytes_equal_str(list->notices[0].subject, "weekly"));
+    assert_true(bytes_equal_str(list->notices[1].subject, "ci"));
     put_token(w, "ci", 0, 90 * 24, "");
     until(w, said(w, "over token-expiring ci@"), 2 * KITH_MIN);
+    world_free(w);
+}
+
+static void the_tokens_that_expire_first_are_named_and_the_others_counted(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    char name[8];
+
+    put_rules(w, NULL, 0);
+    for (int k = 0; k < 40; k++) {
+        snprintf(name, sizeof(name), "t%d", k);
+        put_token(w, name, 77 * 24, 100 - k, "");
+    }
+    const struct notice_list *list =
+        world_question(w, 0, WIRE_GET_NOTICES, &(struct get_notices){0});
+
+    assert_int_equal(list->notices_n, 33);
+    assert_true(bytes_equal_str(list->notices[0].subject, "t39"));
+    assert_true(bytes_equal_str(list->notices[31].subject, "t8"));
+    assert_true(bytes_equal_str(list->notices[32].text, "further tokens that expire soon: 8"));
+    until(w, said(w, "alert token-expiring t39@"), 2 * KITH_MIN);
     world_free(w);
 }
 
@@ -1185,6 +1207,7 @@ int main(void)
         cmocka_unit_test(the_outage_of_a_quiet_site_is_one_alert),
         cmocka_unit_test(heartbeats_come_from_one_host_of_a_majority),
         cmocka_unit_test(a_lasting_token_that_expires_soon_is_an_alert),
+        cmocka_unit_test(the_tokens_that_expire_first_are_named_and_the_others_counted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
