@@ -1,5 +1,7 @@
 #include "api/dns/dns_stats.h"
 
+#include "lib/base/metric_text.h"
+
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
@@ -65,37 +67,32 @@ void dns_stats_add(struct dns_stats *sum, const struct dns_stats_page *page)
 static const char *const rcode_names[RESPOND_RCODES] = {
     "NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "other"};
 
-static void write_metric(struct buf *out, const char *name, const char *type, const char *help,
-                         uint64_t value)
-{
-    buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s %" PRIu64 "\n", name, help, name, type, name,
-               value);
-}
-
 static void write_counts(struct buf *out, const struct dns_stats *stats)
 {
     const struct dns_context_counts *io = &stats->io;
     const struct respond_counts *r = &stats->respond;
 
-    write_metric(out, "kith_dns_truncated_total", "counter", "Truncated answers (TC).",
-                 r->truncated);
-    write_metric(out, "kith_dns_stale_total", "counter", "Answers flagged as possibly stale.",
-                 r->stale);
-    write_metric(out, "kith_dns_cached_total", "counter", "Answers served from the cache.",
-                 r->cached);
-    write_metric(out, "kith_dns_made_total", "counter", "Answers built on a cache miss.", r->built);
-    write_metric(out, "kith_dns_ignored_total", "counter", "Messages that are not queries.",
-                 r->ignored);
-    write_metric(out, "kith_dns_limited_total", "counter", "Queries dropped by the rate limit.",
-                 io->dropped);
-    write_metric(out, "kith_dns_slipped_total", "counter",
-                 "Queries that the rate limit sent to TCP.", io->slipped);
-    write_metric(out, "kith_dns_connections", "gauge", "Open TCP connections.", io->streams);
-    write_metric(out, "kith_dns_turned_away_total", "counter",
-                 "Connections closed to make room for others.", io->evicted);
-    write_metric(out, "kith_dns_forwarded_total", "counter", "Forwarded queries.", io->forwarded);
-    write_metric(out, "kith_dns_unforwarded_total", "counter",
-                 "Queries that could not be forwarded, or got no answer.", io->forward_failed);
+    metric_text_write(out, "kith_dns_truncated_total", "counter", "Truncated answers (TC).",
+                      r->truncated);
+    metric_text_write(out, "kith_dns_stale_total", "counter", "Answers flagged as possibly stale.",
+                      r->stale);
+    metric_text_write(out, "kith_dns_cached_total", "counter", "Answers served from the cache.",
+                      r->cached);
+    metric_text_write(out, "kith_dns_made_total", "counter", "Answers built on a cache miss.",
+                      r->built);
+    metric_text_write(out, "kith_dns_ignored_total", "counter", "Messages that are not queries.",
+                      r->ignored);
+    metric_text_write(out, "kith_dns_limited_total", "counter",
+                      "Queries dropped by the rate limit.", io->dropped);
+    metric_text_write(out, "kith_dns_slipped_total", "counter",
+                      "Queries that the rate limit sent to TCP.", io->slipped);
+    metric_text_write(out, "kith_dns_connections", "gauge", "Open TCP connections.", io->streams);
+    metric_text_write(out, "kith_dns_turned_away_total", "counter",
+                      "Connections closed to make room for others.", io->evicted);
+    metric_text_write(out, "kith_dns_forwarded_total", "counter", "Forwarded queries.",
+                      io->forwarded);
+    metric_text_write(out, "kith_dns_unforwarded_total", "counter",
+                      "Queries that could not be forwarded, or got no answer.", io->forward_failed);
 }
 
 void dns_stats_write_metrics(struct buf *out, const struct dns_stats *stats)

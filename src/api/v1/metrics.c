@@ -4,6 +4,7 @@
 #include "api/v1/metrics_json.h"
 #include "core/wire/frame.h"
 #include "lib/base/ascii.h"
+#include "lib/base/metric_text.h"
 #include "lib/os/clock.h"
 
 #include <dirent.h>
@@ -189,13 +190,6 @@ void metrics_write_counters(struct buf *out, const struct counter *counters, uin
 
 /* ---- this server ---- */
 
-static void write_metric(struct buf *out, const char *name, const char *type, const char *help,
-                         uint64_t value)
-{
-    buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s %" PRIu64 "\n", name, help, name, type, name,
-               value);
-}
-
 static void write_server(struct buf *out, const struct hub *hub)
 {
     buf_str(out, "# HELP kith_http_requests_total Completed requests, by status class.\n"
@@ -203,18 +197,18 @@ static void write_server(struct buf *out, const struct hub *hub)
     for (unsigned i = 1; i < HUB_STATUS_CLASSES; i++)
         buf_printf(out, "kith_http_requests_total{class=\"%uxx\"} %" PRIu64 "\n", i,
                    hub->requests[i]);
-    write_metric(out, "kith_http_connections", "gauge", "Open connections.", hub->connections);
-    write_metric(out, "kith_http_waiting", "gauge", "Blocking queries that are waiting.",
-                 hub->parked);
-    write_metric(out, "kith_http_waits_total", "counter", "Blocking queries that had to wait.",
-                 hub->blocked);
-    write_metric(out, "kith_http_wakes_total", "counter",
-                 "Blocking queries that a change completed.", hub->woken);
-    write_metric(out, "kith_http_waits_refused_total", "counter",
-                 "Blocking queries rejected because too many were waiting.", hub->refused);
-    write_metric(out, "kith_http_connections_closed_total", "counter",
-                 "Connections closed because of the connection limit or the idle timeout.",
-                 hub->evicted);
+    metric_text_write(out, "kith_http_connections", "gauge", "Open connections.", hub->connections);
+    metric_text_write(out, "kith_http_waiting", "gauge", "Blocking queries that are waiting.",
+                      hub->parked);
+    metric_text_write(out, "kith_http_waits_total", "counter", "Blocking queries that had to wait.",
+                      hub->blocked);
+    metric_text_write(out, "kith_http_wakes_total", "counter",
+                      "Blocking queries that a change completed.", hub->woken);
+    metric_text_write(out, "kith_http_waits_refused_total", "counter",
+                      "Blocking queries rejected because too many were waiting.", hub->refused);
+    metric_text_write(out, "kith_http_connections_closed_total", "counter",
+                      "Connections closed because of the connection limit or the idle timeout.",
+                      hub->evicted);
     times_write(out, "kith_http_request_duration_seconds",
                 "Time from a request's first line to its response, excluding the wait of "
                 "blocking queries.",
@@ -276,7 +270,8 @@ static void write_peer(struct buf *out, const struct info *info)
     metrics_write_label(out, ",node", bytes_str(ulid_text(&info->id).s));
     metrics_write_label(out, ",version", info->version);
     buf_str(out, "} 1\n");
-    write_metric(out, "kith_rows", "gauge", "Rows of the replicated cluster state.", info->rows);
+    metric_text_write(out, "kith_rows", "gauge", "Rows of the replicated cluster state.",
+                      info->rows);
     buf_str(out, "# HELP kith_uptime_seconds Time since the daemon started.\n"
                  "# TYPE kith_uptime_seconds gauge\n"
                  "kith_uptime_seconds ");
@@ -326,13 +321,14 @@ static void write_process(struct buf *out)
     struct rusage used;
 
     if (read_memory(&all, &resident)) {
-        write_metric(out, "process_virtual_memory_bytes", "gauge", "Address space.", all);
-        write_metric(out, "process_resident_memory_bytes", "gauge", "Resident memory.", resident);
+        metric_text_write(out, "process_virtual_memory_bytes", "gauge", "Address space.", all);
+        metric_text_write(out, "process_resident_memory_bytes", "gauge", "Resident memory.",
+                          resident);
     }
-    write_metric(out, "process_open_fds", "gauge", "Open file descriptors.", count_open_fds());
+    metric_text_write(out, "process_open_fds", "gauge", "Open file descriptors.", count_open_fds());
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-        write_metric(out, "process_max_fds", "gauge", "Maximum number of open file descriptors.",
-                     limit.rlim_cur);
+        metric_text_write(out, "process_max_fds", "gauge",
+                          "Maximum number of open file descriptors.", limit.rlim_cur);
     if (getrusage(RUSAGE_SELF, &used) != 0)
         return;
     buf_str(out, "# HELP process_cpu_seconds_total User and system time.\n"
