@@ -24,6 +24,11 @@ def serve_webhook(directory: Path, on_alert: Callable[[dict[str, str]], None]) -
             self.send_response_only(204)
             self.end_headers()
 
+        def do_GET(self) -> None:
+            on_alert({"rule": "heartbeat", "subject": ""})
+            self.send_response_only(204)
+            self.end_headers()
+
     with socketserver.ThreadingTCPServer((f"{NETWORK}.254", 0), Handler) as server:
         server.daemon_threads = True  # a sender may lose power in the middle of a request
         threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -41,3 +41,19 @@ def alert_receiver(world: World, body: str) -> None:
         await_receiver(world, name, False)
     refused = world.kith("alerts add", name, url, *flags, may_fail=True)
     demand(world, "no-effect", "alerts-add", f"a receiver that is down was accepted: {refused.output}" * refused.ok)
+
+
+@step("lifecycle", may_overlap=False)
+def heartbeat_receiver(world: World) -> None:
+    """A monitor gets the test, and then a heartbeat that no command has asked for."""
+    require(not world.may_be_mixed and not world.recovering)
+    requests: list[dict[str, str]] = []
+    directory = world.directory / f"receiver-{next(world.numbers)}"
+    directory.mkdir()
+    with serve_webhook(directory, requests.append) as rules:
+        url = json.loads(rules.read_text())["receivers"][0]["webhook"]
+        if world.kith("alerts add", "monitor", url, "--kind", "heartbeat").ok:
+            demand(world, "no-effect", "heartbeat", persists(lambda: ["there was only the test"] * (len(requests) < 2)))
+            demand(world, "no-effect", "heartbeat", " ".join({request["rule"] for request in requests} - {"heartbeat"}))
+            world.kith("alerts rm", "monitor")
+            await_receiver(world, "monitor", False)
