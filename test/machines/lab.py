@@ -44,7 +44,8 @@ class Lab(contextlib.ExitStack):
         self.package = package
         self.images = [machine_images.disk(suite, package, NET) for suite in SUITES]
         self.repositories = {"docker": machine_images.repository("bookworm", package, "docker.io"),
-                             "trixie": machine_images.repository("trixie", package)}
+                             "trixie": machine_images.repository("trixie", package),
+                             **{"dns-" + suite: machine_images.repository(suite, package, "python3-dnspython") for suite in set(SUITES)}}
         self.directory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="kith-machines-")))
         self.home = self.directory / "home"  # the laptop's, which is part of a snapshot
         self.clock = Clock()

@@ -22,11 +22,13 @@ import outage_steps  # noqa: E402
 import postgres_snapshots  # noqa: E402
 import postgres_steps  # noqa: E402
 import pressure_steps  # noqa: E402
+import reboot_steps  # noqa: E402
 import shop  # noqa: E402
 import snapshots  # noqa: E402
 import stack_steps  # noqa: E402
 from cluster import Failed, Skipped, finish, story  # noqa: E402
 from debian_hosts import built_packages  # noqa: E402
+from knot_server import fetch_knot  # noqa: E402
 from lab import Lab  # noqa: E402
 from setup_steps import booted, deployed, joined  # noqa: E402
 
@@ -42,6 +44,7 @@ STARTS_FROM = {
     **chain(joined, *stack_steps.STEPS),
     **chain(joined, *copy_steps.STEPS),
     **chain(joined, *postgres_steps.STEPS),
+    **chain(joined, *reboot_steps.STEPS),
     daemon_steps.installed: booted,
     **dict.fromkeys(daemon_steps.STEPS, daemon_steps.installed),
 }
@@ -84,6 +87,7 @@ def main():
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)  # so that the machines are turned off
     postgres_snapshots.program("postgres")
+    fetch_knot()
     with Lab(built_packages()["kith"]) as lab:
         lab.start()
         return story(*(functools.wraps(step)(lambda step=step: run_step(lab, step)) for step in select(lab, sys.argv[1:])))

@@ -40,6 +40,16 @@ int clock_gettime(clockid_t clock, struct timespec *ret)
     return r;
 }
 
+/* The C library's time() does not call clock_gettime(). */
+time_t time(time_t *ret)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (ret != NULL)
+        *ret = now.tv_sec;
+    return now.tv_sec;
+}
+
 int ppoll(struct pollfd *fds, nfds_t n, const struct timespec *timeout, const sigset_t *mask)
 {
     static int (*_Atomic next)(struct pollfd *, nfds_t, const struct timespec *, const sigset_t *);
