@@ -74,6 +74,16 @@ static bool is_evaluated_here(const struct eval_pass *pass, const struct alert *
 
 /* ---- existing alerts ---- */
 
+/* A host that returns often evaluates the alert about its own absence, and needs no grace to know that it is back. */
+static bool is_own_absence(const struct eval_pass *pass, const struct alert *alert,
+                           struct arena *mem)
+{
+    struct bytes name = node_name(&pass->context->catalog, &pass->context->self);
+
+    return bytes_equal_str(alert->row.series,
+                           arena_printf(mem, "member/" BYTES_FMT "/gone", BYTES_ARG(name)));
+}
+
 /* Returns whether an alert whose condition is false here is resolved. After a takeover, that normally takes
  * EVALUATOR_GRACE. But a healed partition brings the other side's outdated alerts, which must be resolved before
  * they are sent. */
@@ -83,6 +93,7 @@ static bool is_resolved(const struct eval_pass *pass, const struct alert *alert)
     struct arena mem = {0};
     bool was_sent = state_get(pass->turn->state, TABLE_ID_ALERT,
                               alert_key(ALERT_PREFIX_NOTIFIED, alert->id, &mem));
+    bool is_refuted = is_own_absence(pass, alert, &mem);
     bool is_member_alert = bytes_starts(series, bytes_str("member/"));
     bool is_workload_alert =
         bytes_starts(series, bytes_str("service/")) || bytes_starts(series, bytes_str("volume/"));
@@ -93,6 +104,8 @@ static bool is_resolved(const struct eval_pass *pass, const struct alert *alert)
     if (alert->row.flapping && evaluator_false_for_us(&pass->alerts->evaluator, alert->id,
                                                       pass->turn->now_us) < ALERTS_FLAP_TIME)
         return false;
+    if (is_refuted)
+        return true;
     if ((is_member_alert || (is_workload_alert && !was_sent)) &&
         pass->turn->now_us - pass->alerts->running_since_us >= EVALUATOR_GRACE)
         return true;

@@ -154,6 +154,24 @@ static void test_host_loss_and_recovery_each_notify_once(void **state)
     world_free(w);
 }
 
+/* One of the hosts evaluates the alerts about hosts again as soon as it is back. */
+static void host_gone_ends_soon_after_any_host_returns(void **state)
+{
+    (void)state;
+    for (unsigned k = 0; k < 3; k++) {
+        struct world *w = world_new(3);
+
+        put_rules(w, NULL, 0);
+        pass(w, KITH_MIN);
+        world_power_off(w, k);
+        until(w, said(w, "alert host-gone"), 3 * KITH_MIN);
+        world_restart(w, k);
+        pass(w, ALERTS_START_DELAY + ALERTS_INTERVAL);
+        assert_int_equal(count(w, k), 0);
+        world_free(w);
+    }
+}
+
 /* Their senders are different hosts, which record their deliveries in one row at the same moment. */
 static void test_each_of_several_receivers_is_notified_once(void **state)
 {
@@ -1178,6 +1196,7 @@ int main(void)
         cmocka_unit_test(an_alert_follows_its_cause),
         cmocka_unit_test(a_long_pause_of_a_backup_is_critical),
         cmocka_unit_test(test_host_loss_and_recovery_each_notify_once),
+        cmocka_unit_test(host_gone_ends_soon_after_any_host_returns),
         cmocka_unit_test(test_each_of_several_receivers_is_notified_once),
         cmocka_unit_test(test_a_lost_majority_is_an_alert),
         cmocka_unit_test(test_two_rules_with_one_name_are_refused),
