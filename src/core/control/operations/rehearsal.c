@@ -244,6 +244,22 @@ static void name_lost_host(struct operation *op, uint32_t k, const struct ulid *
                           : "the release may not be at fault: repeat the rehearsal");
 }
 
+static bool has_lost_host(const struct operation *op)
+{
+    const struct catalog *c = &op->control->context.catalog;
+    bool is_lost = false;
+
+    for (uint32_t k = 0; k < op->row.rehearsal.services_n; k++) {
+        const struct service *s = find_copy(op->control, &op->row, k);
+        const struct instance *i = s ? find_last_started(s) : NULL;
+
+        is_lost |= i && !node_is_alive(c, instance_node(i));
+    }
+    for (const struct volume *v = c->volumes.items; v < c->volumes.items + c->volumes.count; v++)
+        is_lost |= bytes_equal(v->stack, op->row.clone.stack) && !node_is_alive(c, &v->home);
+    return is_lost;
+}
+
 /* A tail of `max` bytes begins within a line. */
 static struct bytes keep_whole_lines(struct bytes tail, size_t max)
 {
@@ -328,16 +344,18 @@ static bool clean_up_rehearsal(struct operation *op)
             op->mem,
             "if `kith stacks` still lists its stack, run `kith down " BYTES_FMT " --volumes`",
             BYTES_ARG(op->row.clone.stack)));
-    if (op->row.step < STEP_SAVE_OUTPUT && op->row.kind == OPERATION_KIND_DRILL)
-        stack_drill_finish(op);
     if (op->row.step < STEP_SAVE_OUTPUT)
         operation_enter_step(op, STEP_SAVE_OUTPUT);
     if (op->row.step == STEP_REMOVE)
         return remove_scratch_stack(op);
     while (p->outputs_done < p->services_n && save_output(op, p->outputs_done))
         p->outputs_done++;
-    if (p->outputs_done >= p->services_n)
-        operation_enter_step(op, STEP_REMOVE);
+    if (p->outputs_done < p->services_n)
+        return false;
+    /* Only now, because the wait for the output of a host that has failed lasts until that is known. */
+    if (op->row.kind == OPERATION_KIND_DRILL)
+        stack_drill_finish(op, has_lost_host(op));
+    operation_enter_step(op, STEP_REMOVE);
     return false;
 }
 

@@ -7,6 +7,7 @@
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_data.h"
 #include "core/control/control_internal.h"
+#include "core/control/operations/operation_rows.h"
 #include "core/control/operations/operation_runner.h"
 #include "core/control/operations/rehearsal.h"
 #include "core/control/operations/scratch_stack.h"
@@ -274,11 +275,28 @@ static bool has_result(const struct operation *op)
                                   !find_removed_source(op).len);
 }
 
-void stack_drill_finish(struct operation *op)
+/* Whether another drill has failed since the last result was stored. */
+static bool is_repetition(const struct operation *op)
+{
+    const struct drill_status *status =
+        drill_schedule_describe(&op->control->context.catalog, op->row.stack, op->mem);
+    struct operation_rows all =
+        operation_rows_list(op->turn->state, /* open_only= */ false, op->mem);
+
+    for (const struct operation_row *row = all.items; row < all.items + all.count; row++) {
+        if (operation_rows_are_alike(row, &op->row) && !ulid_equal(&row->id, &op->row.id) &&
+            row->error.len && !row->cancelled && row->started_ms > (status ? status->tried_ms : 0))
+            return true;
+    }
+    return false;
+}
+
+void stack_drill_finish(struct operation *op, bool has_lost_host)
 {
     int64_t duration_ms = op->row.rehearsal.ready_ms - op->row.started_ms;
 
-    if (!has_result(op))
+    /* Without a result, a drill that was due starts again. That happens once, in case the drill brings hosts down. */
+    if (!has_result(op) || (op->row.error.len && has_lost_host && !is_repetition(op)))
         return;
     drill_schedule_record(&op->control->context, op->turn, op->row.stack, op->row.error,
                           duration_ms);

@@ -18,9 +18,10 @@ void stack_drill_start_due(struct control *c, struct turn *t);
 bool stack_drill_cancel_if_obsolete(struct operation *op);
 
 /* For the rehearsal's procedure. The first comes before the copies start. The second returns true once they have their
- * data, and the third stores the result. */
+ * data, and the third stores the result. A failure with a lost host says nothing about the backups, and is stored only
+ * if it happens twice in a row. */
 bool stack_drill_hold(struct operation *op);
 bool stack_drill_restore(struct operation *op);
-void stack_drill_finish(struct operation *op);
+void stack_drill_finish(struct operation *op, bool has_lost_host);
 
 #endif

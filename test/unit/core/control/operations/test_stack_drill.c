@@ -445,6 +445,40 @@ static void it_passes_although_its_coordinator_restarts(void **state)
     }
 }
 
+static void lose_host_during_drill(struct world *w)
+{
+    assert_true(check_schedule(w));
+    struct bytes stack = list_drills(w, 0, /* open_only= */ true).items->clone.stack;
+    const char *db = arena_printf(&w->kept, BYTES_FMT "-db", BYTES_ARG(stack));
+
+    world_until(w, world_running(w, db), 2 * KITH_MIN);
+    unsigned host = world_host_of(w, db);
+
+    cluster_power_off(w, host);
+    world_pass(w, 20 * KITH_MIN);
+    world_restart(w, host);
+    world_pass(w, KITH_MIN);
+    assert_true(await_end(w)->error.len);
+}
+
+static void a_drill_that_loses_a_host_is_repeated_once(void **state)
+{
+    (void)state;
+    struct world *w = make_world();
+    struct project *p = make_project(w, WEEK_MS);
+
+    assert_true(world_question(
+        w, 0, WIRE_CHANGE, &(struct change){.kind = COMMAND_KIND_DRAIN, .node = bytes_str("a")}));
+    p->specs[WEB].min_up_ms = 30000; /* so that the drill lasts */
+    assert_true(deploy(w, p));
+    world_pass(w, 2 * KITH_MIN);
+    lose_host_during_drill(w);
+    assert_string_equal(find_problem(w), "");
+    lose_host_during_drill(w);
+    assert_string_equal(find_problem(w), "the last one has failed");
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -461,6 +495,7 @@ int main(void)
         cmocka_unit_test(a_cancelled_drill_fails_only_if_it_was_due),
         cmocka_unit_test(removing_the_stack_cancels_its_drill),
         cmocka_unit_test(a_deploy_that_drops_a_backup_restarts_the_drill),
+        cmocka_unit_test(a_drill_that_loses_a_host_is_repeated_once),
         cmocka_unit_test(it_passes_although_its_coordinator_restarts),
     };
 
