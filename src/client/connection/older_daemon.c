@@ -7,7 +7,7 @@
 #include "core/wire/gen/volume.h"
 
 static const struct older_daemon releases[] = {{"0.1", 1}, {"0.2", 3}};
-static const struct older_daemon release_0_3 = {"0.3.0", 4};
+static const struct older_daemon release_0_3 = {"0.3.0", 4}, release_0_4 = {"0.4.0", 5};
 
 static bool has_token(const struct connection *conn)
 {
@@ -62,6 +62,36 @@ static const char *find_unsupported(uint32_t feature, enum wire_kind kind, const
     return ret;
 }
 
+static const char *find_unsupported_by_0_4(enum wire_kind kind, const void *request,
+                                           struct arena *mem)
+{
+    switch (kind) {
+    case WIRE_GET_OPERATIONS:
+    case WIRE_CANCEL_OPERATION:
+        return "do not run operations";
+    case WIRE_GET_EVICTION:
+    case WIRE_PUT_EVICTION:
+        return "do not evict containers";
+    case WIRE_GET_FIREWALL:
+    case WIRE_PUT_FIREWALL:
+        return "do not restrict their ports";
+    case WIRE_PUT_RECEIVER:
+    case WIRE_REMOVE_RECEIVER:
+    case WIRE_TEST_RECEIVER:
+        return "do not add, remove or test single receivers";
+    case WIRE_GET_INGRESS_DNS:
+    case WIRE_PUT_INGRESS_DNS:
+        return "do not update DNS records";
+    case WIRE_START_STACK_DRILL:
+        return "do not drill whole stacks";
+    case WIRE_START_REBOOT:
+    case WIRE_PUT_REBOOT_WINDOW:
+        return "do not reboot in turn";
+    default:
+        return find_unsupported(release_0_4.feature, kind, request, mem);
+    }
+}
+
 /* A token may not be allowed to see the version. So send a request that needs no permission, and that the earlier
  * release does not know. Only the text tells its refusal from that of a bad token. */
 static bool is_unknown_request(struct connection *conn, enum wire_kind kind, const void *request,
@@ -103,11 +133,10 @@ const char *older_daemon_check_request(struct connection *conn, enum wire_kind k
                                        const void *request, int timeout_ms)
 {
     const char *newer = find_unsupported(release_0_3.feature, kind, request, conn->mem);
+    const char *after_0_4 = find_unsupported_by_0_4(kind, request, conn->mem);
 
-    if (kind == WIRE_GET_OPERATIONS || kind == WIRE_CANCEL_OPERATION)
-        return older_daemon_is_at_most_0_4(conn, timeout_ms) ? "do not run operations" : NULL;
-    if (kind == WIRE_GET_EVICTION || kind == WIRE_PUT_EVICTION)
-        return older_daemon_is_at_most_0_4(conn, timeout_ms) ? "do not evict containers" : NULL;
+    if (after_0_4 && older_daemon_is_at_most_0_4(conn, timeout_ms))
+        return after_0_4;
     if (newer && has_token(conn))
         return is_at_most_0_3(conn, timeout_ms) ? newer : NULL;
     const struct older_daemon *older =
