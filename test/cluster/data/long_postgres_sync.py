@@ -238,7 +238,8 @@ def lose_both(shop):
     standby.power_off()
     home.power_off()
     shop.reboot(standby)
-    wait("the death of the home", lambda: "no automatic failover" in shop.volume(third)["problem"], 60, 0.5)
+    wait("the death of the home, and the return of the standby",
+         lambda: "no automatic failover" in (problem := shop.volume(third)["problem"]) and "no live standby" not in problem, 60, 0.5)
     expect_in("the problem", "rebooted", shop.volume(third)["problem"])
     expect_in("the refusal", "accept that loss with --force", shop.refusal("volume", "promote", VOLUME))
     return home, standby, client
