@@ -79,7 +79,7 @@ static void put_title(struct buf *out, const struct alert_list *list)
         put_ascii(out, worst->subject);
     }
     if (list->alerts_n > 1)
-        buf_printf(out, " and %u others", list->alerts_n - 1);
+        buf_printf(out, " and %u other%s", list->alerts_n - 1, list->alerts_n > 2 ? "s" : "");
 }
 
 /* ---- webhooks and chats ---- */

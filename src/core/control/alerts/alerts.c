@@ -265,7 +265,8 @@ static uint32_t new_alert_quota(const struct eval_pass *pass)
     return part ? part : 1;
 }
 
-/* Raises the newly firing alerts of one severity while the quota lasts. Returns how many did not fit. */
+/* Raises the newly firing alerts of one severity while the quota lasts. Returns how many did not fit. An unknown
+ * value keeps an alert as it is, so a pending one waits for the next measurement. */
 static uint32_t raise_alerts(const struct eval_pass *pass, enum alert_severity severity,
                              uint32_t *quota_left)
 {
@@ -273,10 +274,12 @@ static uint32_t raise_alerts(const struct eval_pass *pass, enum alert_severity s
 
     for (uint32_t i = 0; i < pass->matches_n; i++) {
         const struct alert_match *f = &pass->matches[i];
-        const struct alert *existing =
-            f->firing && f->rule->severity == severity ? find_alert(pass, f->id) : NULL;
 
-        if (!f->firing || f->rule->severity != severity || (existing && !existing->row.resolved_ms))
+        if (!f->firing || f->rule->severity != severity || f->metric->value == METRIC_UNKNOWN)
+            continue;
+        const struct alert *existing = find_alert(pass, f->id);
+
+        if (existing && !existing->row.resolved_ms)
             continue;
         if (*quota_left) {
             (*quota_left)--;

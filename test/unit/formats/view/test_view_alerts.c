@@ -50,7 +50,7 @@ static void test_alert_text_cannot_inject_mail_headers(void **state)
     const char *text = buf_cstr(&out);
 
     assert_ptr_equal(
-        strstr(text, "To: a@b?Bcc: c@d\nSubject: [kith] CRITICAL: short we?b?[2J and 1 others\n"
+        strstr(text, "To: a@b?Bcc: c@d\nSubject: [kith] CRITICAL: short we?b?[2J and 1 other\n"
                      "Auto-Submitted: auto-generated\n"),
         text);
     assert_non_null(strstr(text, "\n\nCRITICAL: two \"are\" missing"));

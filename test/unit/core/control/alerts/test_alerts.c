@@ -1093,6 +1093,20 @@ static void the_outage_of_a_quiet_site_is_one_alert(void **state)
     }
 }
 
+/* The visitors may have gone to another host, which serves them. */
+static void a_pause_after_a_short_outage_raises_no_alert(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct mesh_info web = {.service = bytes_str("web")};
+
+    put_rules(w, NULL, 0);
+    for (unsigned k = 0; k < 20; k++)
+        visit(w, &web, /* requests= */ k >= 3 && k < 6, /* fails= */ true);
+    assert_int_equal(said(w, "message"), 0);
+    world_free(w);
+}
+
 static void heartbeats_come_from_one_host_of_a_majority(void **state)
 {
     (void)state;
@@ -1224,6 +1238,7 @@ int main(void)
         cmocka_unit_test(a_host_that_shuts_down_is_missed_unless_it_only_reboots),
         cmocka_unit_test(a_flapping_alert_is_held_until_it_is_quiet),
         cmocka_unit_test(the_outage_of_a_quiet_site_is_one_alert),
+        cmocka_unit_test(a_pause_after_a_short_outage_raises_no_alert),
         cmocka_unit_test(heartbeats_come_from_one_host_of_a_majority),
         cmocka_unit_test(a_lasting_token_that_expires_soon_is_an_alert),
         cmocka_unit_test(the_tokens_that_expire_first_are_named_and_the_others_counted),
