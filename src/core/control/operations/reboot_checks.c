@@ -114,13 +114,18 @@ const char *reboot_checks_find_record(const struct operation *op, const struct m
 
 /* ---- what can leave ---- */
 
+static bool find_copy(const struct operation *op, const struct volume *v, const struct ulid *host,
+                      struct ulid *ret)
+{
+    return v && volume_is_pooled(v) && ulid_equal(&v->home, host) &&
+           copy_status_find_best(catalog_of(op), op->turn, v, ret);
+}
+
 /* Without a majority the next home would get no lease. */
 static bool find_standby(const struct operation *op, const struct volume *v,
                          const struct ulid *host, struct ulid *ret)
 {
-    return v && volume_is_pooled(v) && ulid_equal(&v->home, host) &&
-           keeps_majority(catalog_of(op), host) &&
-           copy_status_find_best(catalog_of(op), op->turn, v, ret);
+    return keeps_majority(catalog_of(op), host) && find_copy(op, v, host, ret);
 }
 
 const struct volume *reboot_checks_find_movable(const struct operation *op, const struct ulid *host,
@@ -157,9 +162,10 @@ static const char *why_bound(const struct departure *d, const struct service *s,
     const struct catalog *c = catalog_of(d->op);
     struct ulid standby;
 
-    if (!instance_is_placed(c, i) ||
-        find_standby(d->op, slot_data_find_pinning_volume(c, s), d->host, &standby))
+    if (!instance_is_placed(c, i))
         return NULL;
+    if (find_copy(d->op, slot_data_find_pinning_volume(c, s), d->host, &standby))
+        return keeps_majority(c, d->host) ? NULL : "its standby needs a majority to take over";
     for (const struct what_if_slot *at = d->loss.slots; at < d->loss.slots + d->loss.count; at++) {
         if (at->service != s || !instance_is_in_slot(i, &at->slot))
             continue;
@@ -466,7 +472,8 @@ const char *reboot_checks_find_obstacle(const struct operation *op, const struct
 {
     const char *why = find_absent_host(op);
 
-    if (!why)
+    /* A missing voter is often also the reason why data are not protected. */
+    if (!why && !(host && is_vote_needed(op, host)))
         why = find_unprotected_volume(op);
     if (!why && host)
         why = why_host_is_needed(op, host);

@@ -359,6 +359,24 @@ static void test_the_majority_is_kept(void **state)
     cluster_free(s.w);
 }
 
+static void test_a_plan_names_the_missing_majority_first(void **state)
+{
+    (void)state;
+    set_up(3);
+    deploy(cluster_spec(s.w, "db", "a", 2, /* manual= */ false));
+    cluster_power_off(s.w, 2);
+    pass(SETTLE);
+    const struct operation_info *plan =
+        try_start(0, (struct start_reboot){.all = true, .dry_run = true});
+    const char *text = "";
+
+    for (uint32_t k = 0; k < plan->log_n; k++)
+        text = arena_printf(&s.w->kept, "%s" BYTES_FMT "\n", text, BYTES_ARG(plan->log[k].text));
+    assert_non_null(strstr(text, "reboots: db, because its standby needs a majority"));
+    assert_non_null(strstr(text, "it would wait first: without b, no majority"));
+    cluster_free(s.w);
+}
+
 static void test_a_fault_during_the_hand_over_frees_the_host_soon(void **state)
 {
     (void)state;
@@ -559,6 +577,7 @@ int main(void)
         cmocka_unit_test(test_small_clusters),
         cmocka_unit_test(test_a_host_that_stays_away_stops_the_round),
         cmocka_unit_test(test_the_majority_is_kept),
+        cmocka_unit_test(test_a_plan_names_the_missing_majority_first),
         cmocka_unit_test(test_a_fault_during_the_hand_over_frees_the_host_soon),
         cmocka_unit_test(test_a_failed_command_stops_the_round_and_frees_the_host),
         cmocka_unit_test(test_a_cancelled_round_reboots_no_further_host),
