@@ -1,5 +1,7 @@
 #include "core/control/operations/slot_restore.h"
 
+#include "lib/base/rehearsal_names.h"
+
 #include <assert.h>
 
 #define INTERRUPTIONS_MAX 5u
@@ -124,6 +126,8 @@ static const char *follow_status(struct operation *op, struct slot_restore *slot
 
     if (is_accepted && info->outcome != BACKUP_OUTCOME_PENDING)
         return take_outcome(op, slot, info);
+    if (info->state == BACKUP_STATE_UNAVAILABLE && rehearsal_name_matches(slot->service))
+        return wait_or_fail(op, slot, "the host of this copy is down");
     if (info->state == BACKUP_STATE_UNAVAILABLE)
         return wait_or_fail(
             op, slot,

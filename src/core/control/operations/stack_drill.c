@@ -161,13 +161,22 @@ static bool has_all_backups(const struct context *c, const struct turn *t, struc
     return true;
 }
 
+static bool is_any_host_down(const struct members *members)
+{
+    const struct member *m = members_first(members);
+
+    while (m && !member_is_missing(m))
+        m = members_next(members, m);
+    return m || members_dead_count(members);
+}
+
 /* While a host is down, the others have better things to do. But a drill does not wait for it for long. */
 static bool is_due(const struct context *c, const struct turn *t, struct bytes stack,
                    struct arena *mem)
 {
     const struct drill_status *status = drill_schedule_describe(&c->catalog, stack, mem);
     const struct release_row *newest = release_read_newest(t->state, stack, mem);
-    int64_t delay_ms = members_dead_count(c->catalog.members) ? DRILL_SCHEDULE_DAY_MS / 2 : 0;
+    int64_t delay_ms = is_any_host_down(c->catalog.members) ? DRILL_SCHEDULE_DAY_MS / 2 : 0;
 
     return status && status->next_ms &&
            status->next_ms <= cluster_time_now(t->state) / KITH_MS - delay_ms &&

@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/placement/backup_scope.h"
+#include "lib/base/rehearsal_names.h"
 
 #include <string.h>
 
@@ -112,7 +113,9 @@ uint32_t data_risks_list_volumes(const struct volume_risk **ret, const struct ca
     uint32_t n = 0;
 
     for (uint32_t k = 0; k < c->volumes.count; k++) {
-        if (is_abandoned(c, &c->volumes.items[k], uses[k], mem))
+        /* A rehearsal or a drill discards its volumes anyway. */
+        if (is_abandoned(c, &c->volumes.items[k], uses[k], mem) ||
+            rehearsal_name_matches(c->volumes.items[k].name))
             continue;
         risks[n] = assess_volume(c, t, &c->volumes.items[k], uses[k], mem);
         n += risks[n].replicated || risks[n].unavailable || risks[n].degraded;

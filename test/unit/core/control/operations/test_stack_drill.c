@@ -2,6 +2,7 @@
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/operations/operation_rows.h"
 #include "core/control/operations/stack_drill.h"
+#include "core/control/placement/data_risks.h"
 #include "core/control/stacks/drill_schedule.h"
 #include "core/control/stacks/stack_rows.h"
 #include "lib/base/rehearsal_names.h"
@@ -445,6 +446,17 @@ static void it_passes_although_its_coordinator_restarts(void **state)
     }
 }
 
+static void assert_only_production_is_at_risk(struct world *w)
+{
+    const struct volume_risk *risks;
+    struct turn t = world_begin(w->nodes);
+
+    for (uint32_t k = 0, n = data_risks_list_volumes(&risks, catalog_of(w), &t, &w->kept); k < n;
+         k++)
+        assert_false(rehearsal_name_matches(risks[k].volume->name));
+    world_finish(w->nodes, &t);
+}
+
 static void lose_host_during_drill(struct world *w)
 {
     assert_true(check_schedule(w));
@@ -455,7 +467,11 @@ static void lose_host_during_drill(struct world *w)
     unsigned host = world_host_of(w, db);
 
     cluster_power_off(w, host);
-    world_pass(w, 20 * KITH_MIN);
+    for (unsigned k = 0; k < 120; k++) {
+        world_pass(w, KITH_SEC);
+        assert_only_production_is_at_risk(w);
+    }
+    world_pass(w, 18 * KITH_MIN);
     world_restart(w, host);
     world_pass(w, KITH_MIN);
     assert_true(await_end(w)->error.len);
@@ -479,6 +495,21 @@ static void a_drill_that_loses_a_host_is_repeated_once(void **state)
     cluster_free(w);
 }
 
+static void it_waits_for_a_host_that_has_shut_down(void **state)
+{
+    (void)state;
+    struct world *w = start_shop(WEEK_MS);
+
+    world_pass(w, 2 * KITH_MIN);
+    world_shut_down(w, HOSTS - 1);
+    world_pass(w, KITH_MIN);
+    assert_false(check_schedule(w));
+    world_restart(w, HOSTS - 1);
+    world_pass(w, KITH_MIN);
+    assert_true(check_schedule(w));
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -496,6 +527,7 @@ int main(void)
         cmocka_unit_test(removing_the_stack_cancels_its_drill),
         cmocka_unit_test(a_deploy_that_drops_a_backup_restarts_the_drill),
         cmocka_unit_test(a_drill_that_loses_a_host_is_repeated_once),
+        cmocka_unit_test(it_waits_for_a_host_that_has_shut_down),
         cmocka_unit_test(it_passes_although_its_coordinator_restarts),
     };
 
