@@ -100,7 +100,7 @@ def a_returning_disk_loses_its_replaced_copy():
         sh("mkdir", disk, data)
         sh("mount", "--bind", "--make-private", disk, data)
         bank = start(cluster)
-        cluster.run("drain", "h3")
+        cluster.run("drain", "h3", "--ack", "all", "--timeout", "25s")
         cluster.deploy(bank, data=COPIES | {"failover": "manual"})
         cluster.await_protected("db", "manual")
         standby.shut_down()

@@ -305,7 +305,7 @@ def standby_with_a_database(plain_home=False):
     with CopyCluster(2, disks={2: ("1200M", "ext4")}) as cluster:
         cluster.peers[0].plain_pool = plain_home
         cluster.start().wait_alive(60)
-        cluster.run("drain", "h1")
+        cluster.run("drain", "h1", "--ack", "all", "--timeout", "25s")
         bank = start_database(cluster, data={"copies": 1})
         cluster.run("undrain", "h1")
         cluster.await_protected("db", "manual")
