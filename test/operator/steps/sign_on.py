@@ -1,6 +1,7 @@
 """The step in which a CI job signs in with an ID token."""
 import json
 import time
+from typing import Any
 from pathlib import Path
 
 import jwt
@@ -25,7 +26,8 @@ def log_in(server: Server, body: Path) -> int:
 def ci_login(world: World) -> None:
     """Every server admits the job that has all claims of a rule, and none admits one that lacks a claim."""
     require(not world.may_be_mixed and not world.recovering)
-    key, directory = ec.generate_private_key(ec.SECP256R1()), world.directory / f"issuer-{next(world.numbers)}"
+    key: Any = ec.generate_private_key(ec.SECP256R1())  # PyJWT takes key objects, but declares only str
+    directory = world.directory / f"issuer-{next(world.numbers)}"
     public = {**json.loads(jwt.algorithms.ECAlgorithm.to_jwk(key.public_key())), "kid": "1"}
     rule = {"all": [{"claim": claim, "is": value} for claim, value in JOB.items()], "roles": ["viewer"]}
 
