@@ -129,7 +129,8 @@ def an_older_daemon_needs_the_client(lab):
     expect("the operations", lab.cluster.peers[2].ask("operations"), [])
     lab.refusal("do not run operations", "operations")
     lab.refusal("do not evict containers", "eviction", "on")
-    for words in (["reboot", "--all", "--dry-run"], ["reboot", "window", "off"], ["alerts", "rm", "pager"], ["ingress", "dns"], ["firewall"],
+    for words in (["reboot", "--all", "--dry-run"], ["reboot", "window", "off"], ["alerts", "rm", "pager"], ["ingress", "dns"],
+                  ["firewall"],
                   ["apply", lab.write("drilled.yaml", "{service: a, run: {exec: [/bin/true]}, backup: {to: /mnt/a, drill: weekly}}")]):
         lab.refusal("upgrade them first", *words)
 
