@@ -781,6 +781,43 @@ paths:
                       format: date-time
                     message: {type: string, description: 'The problem, and how to fix it.'}
         default: {$ref: '#/components/responses/Error'}
+  /certs/import:
+    post:
+      operationId: certsImport
+      tags: [services]
+      summary: Serve a certificate for the ingress names that it covers, until each has its own.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [pem]
+              properties:
+                pem: {type: string, description: The chain and the key.}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [imported, kept]
+                properties:
+                  imported:
+                    type: array
+                    items: {type: string}
+                    description: The names that now have the certificate.
+                  kept:
+                    type: array
+                    items: {type: string}
+                    description: The names that it covers, but that keep a better one.
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /certs/retry:
     post:
       operationId: certsRetry
@@ -1898,6 +1935,9 @@ paths:
                   trusted_proxies:
                     type: array
                     items: {type: string}
+                  proxy_protocol:
+                    type: array
+                    items: {type: string}
                   problems:
                     type: array
                     items: {type: string}
@@ -1925,6 +1965,10 @@ paths:
                   type: array
                   items: {type: string}
                   description: Addresses and CIDR ranges, or none.
+                proxy_protocol:
+                  type: array
+                  items: {type: string}
+                  description: The load balancers that send the PROXY protocol, or none.
       responses:
         '200':
           description: Success.

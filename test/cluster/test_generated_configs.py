@@ -46,7 +46,7 @@ EXEMPT = set("""
 container.digest container.listens container.port container.inside container.in_stack container.attached container.groups
 network.service network.confined
 container.architectures container.login container.hardened_default
-mesh.route_secrets mesh.key mesh.nonce mesh.value
+mesh.aborts_by_default mesh.route_secrets mesh.key mesh.nonce mesh.value
 mesh.author mesh.certificate mesh.more_names mesh.name_claim mesh.path_claim mesh.tag_only network.claimed_ms
 functions.about functions.idempotent functions.input functions.input_type functions.output functions.output_type functions.pure
 """.split())
@@ -113,10 +113,12 @@ class Writer(random.Random):
         token = lambda: self.mostly(["X-User", "-", ".", "if", "_" * 64], 64)  # noqa: E731
         host = self.mostly(["n%d.example", "N%d.Example.", "-i%d", "%d", "n%d" + ".abcdefghi" * 24], 255).replace("%d", str(number))
         path = "/" + self.awkward(254, PIECES if self.random() < 0.1 else list("%$&'()*+,;=:@~!/.a") + ["%20", "$HOME"])
-        keys = {"mesh": self.choice(["http", "http", {"http": "p"}, "grpc"]), "fallback": self.fallback(),
+        keys = {"mesh": self.choice(["http", "http", {"http": "p"}, "grpc", "https"]), "fallback": self.fallback(),
                 "ingress": {"host": host, **self.some(0.6, path=lambda: path)}}
         keys.update(self.some(0.15, allow=lambda: self.sample(KEYWORDS, self.randint(1, 3)), shed_load=lambda: True,
                               balance=lambda: self.choice(["hash", "weighted", {"header": token()}, {"cookie": token()}]),
+                              sticky=lambda: {"cookie": token(), "secure": True, "same_site": "none", "max_age": "1s"},
+                              client_close=lambda: self.choice(["abort", "finish"]),
                               answer_timeout=lambda: self.choice(["1ms", "24h", "24h", "25h"])))
         if self.random() < 0.1:
             keys.update(traffic={self.canary_tag(): self.choice(["0.0001 %", "100 %"])}, promote="1s", require_tls=True)
@@ -133,8 +135,13 @@ class Writer(random.Random):
             allow_from=lambda: self.several(lambda: self.mostly(["0.0.0.0/0", "::/0", "::ffff:10.0.0.1", "10.0.0.1/08"], 64), 256),
             rate_limit=lambda: {"requests": 10 ** 6, "per": self.choice(["1ms", "24h"]), "burst": self.choice([1, 10 ** 6])},
             basic_auth=lambda: {"secret": "users", "realm": line(128), "user_header": name(), "remove_header": True},
-            forward_auth=lambda: {"service": "other", "port": "p", "path": path(), "copy_headers": self.several(name, 32)},
-            redirect_to=regex, replace_path=lambda: self.choice([regex, path])(), strip_prefix=lambda: self.several(path, 8),
+            forward_auth=lambda: {"service": "other", "port": "p", "path": path(), "copy_headers": self.several(name, 32),
+                                  "copy_cookies": self.several(name, 16)},
+            cors=lambda: {"origins": self.several(lambda: "app://" + self.awkward(200, list("%$&'();=:@~!a")) + "a", 32), "max_age": "1s",
+                          "origin_regex": regex()["regex"], "methods": ["if", "*"], "headers": self.several(name, 64), "credentials": True,
+                          "expose_headers": self.several(name, 64)},
+            redirect_to=lambda: self.choice([regex, lambda: [regex(), regex()]])(),
+            replace_path=lambda: self.choice([regex, path])(), strip_prefix=lambda: self.several(path, 8),
             add_prefix=path, request_headers=lambda: {name(): self.choice(["", line(4096)])})
         return {"service": ("r%d-" % number).ljust(self.choice([8, 63]), "x"), "count": 0, "run": {"exec": ["/bin/true"]},
                 "ports": {"p": "auto", "if": "auto"}, "mesh": {"http": "p"}, "ingress": [

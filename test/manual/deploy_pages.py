@@ -1,4 +1,6 @@
 """docs/guides/deploy."""
+import base64
+import json
 import pathlib
 import re
 
@@ -149,6 +151,7 @@ def https(page, lab):
     page.terminal.write("compose.yaml", page.block("services:").replace("shop.example", "{host: shop.example, certificate: shop-tls}"))
     page.do("kith deploy")
     page.await_output("curl --cacert chain.pem --capath /dev/null https://shop.example/", "example/web:1")
+    page.run("kith certs import", shows="kept")
     for text in ("kith certs settings", "kith certs disable"):
         page.inline(text)
 
@@ -211,6 +214,23 @@ def traefik(page, lab):
     page.run("kith compose config", shows="ingress")
     page.run("kith deploy")
     page.run("curl", shows="example/web:1", retry_s=60)
+
+    page.run("kith ingress set --http-port 8080")
+    chain, key = (base64.b64encode(pathlib.Path(path).read_bytes()).decode() for path in lab.certificate("shop.example"))
+    page.terminal.write("acme.json", json.dumps({"ca": {"Certificates": [{"domain": {"main": "shop.example"}, "certificate": chain, "key": key}]}}))
+    page.run("kith certs import", shows="imported")
+    page.run("kith ingress set --http-port 80 ")
+    page.await_output("curl -k --resolve shop.example:443:10.0.0.1 https://shop.example/", "example/web:1")
+
+
+@scenario("docs/guides/deploy/behind-a-proxy.md")
+def behind_a_proxy(page, lab):
+    lab.provide_images("example/web:1")
+    enter(page, "shop", page.block("services:"))
+    page.run("kith ingress set --trusted-proxies")
+    page.run("kith deploy")
+    page.run("kith ingress set --proxy-protocol")
+    page.run("kith ingress", shows="198.51.100.10")
 
 
 @scenario("docs/guides/deploy/variables.md")

@@ -108,7 +108,7 @@ static const struct {
     const char *paths;
     const char *siblings; /* entries of the same map */
 } requirements[] = {
-    {"balance fallback allow shed_load require_tls answer_timeout traffic ingress scale", "mesh: http"},
+    {"balance sticky client_close fallback allow shed_load require_tls answer_timeout traffic ingress scale", "mesh: http"},
     {"promote", "mesh: http, traffic: {v2: 10 %}"},
     {"check.port check.every check.timeout check.fail check.pass check.start_period check.start_every "
      "startup.port startup.every startup.timeout startup.fail startup.pass startup.start_period startup.start_every "
@@ -117,6 +117,8 @@ static const struct {
     {"resources.limits.swap resources.limits.oom_kill", "memory: 64MiB"},
     {"job.zone job.timeout job.overlap job.missed", "cron: '0 3 * * *'"},
     {"ingress.redirect_to.keep_path ingress.redirect_to.status", "url: b.example"},
+    {"ingress.cors.methods ingress.cors.headers ingress.cors.expose_headers ingress.cors.credentials ingress.cors.max_age",
+     "origins: ['*']"},
     {"ingress.redirect_to.regex", "replacement: //b.example"},
     {"ingress.redirect_to.replacement", "regex: '//old-(.+)'"},
     {"scale.at_once scale.cpu", "by: requests"},

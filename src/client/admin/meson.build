@@ -9,6 +9,7 @@ kith_admin = static_library(
         'backup_client.c',
         'backup_password.c',
         'browser.c',
+        'certificate_files.c',
         'credentials.c',
         'dashboard_session.c',
         'history_query.c',

@@ -3,6 +3,7 @@
 #include "client/connection/operator_dir.h"
 #include "core/control/commands/validate.h"
 #include "core/pki/keys.h"
+#include "core/wire/gen/ingress.h"
 #include "core/wire/gen/operation.h"
 #include "core/wire/gen/volume.h"
 
@@ -87,6 +88,12 @@ static const char *find_unsupported_by_0_4(enum wire_kind kind, const void *requ
     case WIRE_START_REBOOT:
     case WIRE_PUT_REBOOT_WINDOW:
         return "do not reboot in turn";
+    case WIRE_IMPORT_CERTIFICATE:
+        return "do not import certificates";
+    case WIRE_PUT_INGRESS:
+        return ((const struct put_ingress *)request)->proxy_protocol_n
+                   ? "do not accept the PROXY protocol"
+                   : NULL;
     default:
         return find_unsupported(release_0_4.feature, kind, request, mem);
     }

@@ -171,6 +171,7 @@ enum flag_id {
     FLAG_ONE_COMMAND, /* each flag below names the only command that accepts it, and needs no bit */
     FLAG_ADDRESS = FLAG_ONE_COMMAND,
     FLAG_PROVIDER,
+    FLAG_PROXY_PROTOCOL,
     FLAG_SEVERITY,
     FLAG_TEMPLATE,
     FLAG_ALLOW_DOWNTIME,

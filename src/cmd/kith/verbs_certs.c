@@ -1,12 +1,17 @@
 /* `kith certs`. */
+#include "client/admin/certificate_files.h"
 #include "cmd/kith/cli_request.h"
+#include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
 #include "core/wire/frame.h"
+#include "core/wire/text.h"
 #include "lib/os/file.h"
 
+#include <limits.h>
 #include <string.h>
 
 #define DNS_TEST_TIMEOUT_MS 90000
+#define IMPORT_TIMEOUT_MS   30000
 
 static int cmd_certs(struct kith *k)
 {
@@ -100,6 +105,96 @@ static int cmd_certs_retry(struct kith *k)
                                                     .force = args_has(&k->args, FLAG_FORCE)});
 }
 
+/* ---- importing ---- */
+
+static void add_import_row(struct kith *k, json_t *rows, const struct certificate_file *file,
+                           struct bytes name, const char *result, struct bytes message)
+{
+    json_array_append_new(
+        rows,
+        json_pack("{ss ss ss ss}", "certificate",
+                  arena_str(&k->mem, wire_text_sanitize(&k->mem, bytes_str(file->label), PATH_MAX)),
+                  "name", arena_str(&k->mem, name), "result", result, "message",
+                  arena_str(&k->mem, message)));
+}
+
+/* Adds the number of names that it covers to *covered. An invalid certificate is no error, because acme.json keeps
+ * expired ones. */
+static int import_file(struct kith *k, json_t *rows, const struct certificate_file *file,
+                       uint32_t *covered)
+{
+    struct import_certificate request = {file->pem};
+    struct wire_error err;
+
+    if (wire_check(&import_certificate_struct, &request, &err)) {
+        add_import_row(k, rows, file, bytes_str(""), "invalid",
+                       bytes_str("it is no text, or has more than 32 KiB"));
+        return KITH_DONE;
+    }
+    struct conn_result result = cli_request_once(k, WIRE_IMPORT_CERTIFICATE, &request,
+                                                 cli_timeout_ms(k, IMPORT_TIMEOUT_MS));
+    const struct failed *refusal =
+        result.result == KITH_CLIENT_OK && result.kind == WIRE_FAILED ? result.response : NULL;
+    int status = KITH_DONE;
+
+    if (refusal && refusal->code == FAIL_CODE_REJECTED) {
+        add_import_row(k, rows, file, bytes_str(""), "invalid", refusal->text);
+        return KITH_DONE;
+    }
+    /* The second attempt waits for a busy daemon, and reports any other failure. */
+    const struct certificate_imported *done =
+        result.result == KITH_CLIENT_OK && result.kind == WIRE_CERTIFICATE_IMPORTED
+            ? result.response
+            : cli_request(k, WIRE_IMPORT_CERTIFICATE, &request, WIRE_CERTIFICATE_IMPORTED, &status);
+
+    if (!done)
+        return status;
+    for (uint32_t i = 0; i < done->imported_n; i++)
+        add_import_row(k, rows, file, done->imported[i], "imported", bytes_str(""));
+    for (uint32_t i = 0; i < done->kept_n; i++)
+        add_import_row(k, rows, file, done->kept[i], "kept",
+                       bytes_str("the name has its own certificate, or one that lasts as long"));
+    if (!done->imported_n && !done->kept_n)
+        add_import_row(k, rows, file, bytes_str(""), "unused",
+                       bytes_str("it covers no ingress name; import it again after the deploy"));
+    *covered += done->imported_n + done->kept_n;
+    return KITH_DONE;
+}
+
+static int warn_of_uncovered(struct kith *k)
+{
+    int status;
+    const struct certificate_list *all = cli_request(
+        k, WIRE_GET_CERTIFICATES, &(struct get_certificates){0}, WIRE_CERTIFICATE_LIST, &status);
+
+    for (uint32_t i = 0; all && i < all->certificates_n; i++) {
+        if (!all->certificates[i].expires_ms)
+            kith_progress("warning: " BYTES_FMT " has no certificate yet",
+                          BYTES_ARG(all->certificates[i].name));
+    }
+    return all ? KITH_DONE : status;
+}
+
+static int cmd_certs_import(struct kith *k)
+{
+    static const char *const columns[] = {"certificate", "name", "result", "message", NULL};
+    struct certificate_file *file;
+    uint32_t covered = 0;
+    int status = certificate_files_read(&file, k->args.words, (size_t)k->args.words_n, &k->mem);
+    json_t *rows = json_array();
+
+    for (; file && !status; file = file->next)
+        status = import_file(k, rows, file, &covered);
+    if (status) {
+        json_decref(rows);
+        return status;
+    }
+    if ((status = object_show_rows(k, rows, columns)))
+        return status;
+    return covered ? warn_of_uncovered(k)
+                   : kith_failed("no certificate is valid for an ingress name");
+}
+
 static const struct verb verbs[] = {
     {"certs enable", "EMAIL", 1, 1, F(ACCEPT_TERMS) | F(CA) | F(CA_CERT),
      "order a certificate for each ingress name, automatically",
@@ -116,6 +211,12 @@ static const struct verb verbs[] = {
      "`lego dnshelp` lists the providers and their variables. The command replaces all earlier DNS\n"
      "settings. The provider `none` removes them. The provider is tested first, unless you add --force.\n",
      "kith certs dns cloudflare --secret CF_DNS_API_TOKEN=dns-token", cmd_certs_dns},
+    {"certs import", "FILE...", 1, 64, 0,
+     "serve another proxy's certificates until Kith has its own",
+     "A FILE is Traefik's acme.json, a chain or a key in PEM, or - for standard input. Each certificate is\n"
+     "served for the current ingress names that it covers, until one is ordered or it expires. The command\n"
+     "fails only if no certificate covers a name.\n",
+     "kith certs import letsencrypt/acme.json", cmd_certs_import},
     {"certs retry", "[NAME]", 0, 1, F(FORCE),
      "retry the order for a name, or for all failing names",
      "With --force a name is ordered even if its certificate is valid, it does not seem to lead to this\n"

@@ -36,11 +36,17 @@ static int cmd_ingress_set(struct kith *k)
                          &r.trusted_proxies_n, &k->mem))
         return kith_usage(k, "--trusted-proxies takes at most %d addresses or ranges",
                           PUT_INGRESS_TRUSTED_PROXIES_MAX_ITEMS);
+    if (!args_split_list(a, FLAG_PROXY_PROTOCOL, PUT_INGRESS_PROXY_PROTOCOL_MAX,
+                         PUT_INGRESS_PROXY_PROTOCOL_MAX_ITEMS, &r.proxy_protocol,
+                         &r.proxy_protocol_n, &k->mem))
+        return kith_usage(k, "--proxy-protocol takes at most %d addresses or ranges",
+                          PUT_INGRESS_PROXY_PROTOCOL_MAX_ITEMS);
     if (!read_port(a, FLAG_HTTP_PORT, &r.http_port) ||
         !read_port(a, FLAG_HTTPS_PORT, &r.https_port))
         return kith_usage(k, "a port is a number from 1 to 65535");
-    if (!r.hosts_n && !r.trusted_proxies_n && !r.http_port && !r.https_port)
-        return kith_usage(k, "give --hosts, --trusted-proxies, --http-port or --https-port");
+    if (!r.hosts_n && !r.trusted_proxies_n && !r.proxy_protocol_n && !r.http_port && !r.https_port)
+        return kith_usage(
+            k, "give --hosts, --trusted-proxies, --proxy-protocol, --http-port or --https-port");
     int status = cli_parse_ack(k, &r.ack);
 
     return status ? status : cli_request_show(k, WIRE_PUT_INGRESS, &r, WIRE_DONE, VIEW_LIST);

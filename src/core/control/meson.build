@@ -281,6 +281,7 @@ kith_control_sources = files(
     'host/local_secrets.c',
     'host/uptime.c',
     'host/step_down.c',
+    'https/certificate_import.c',
     'https/certificate_status.c',
     'https/certificate_store.c',
     'https/dns_settings.c',

@@ -173,7 +173,21 @@ local function ask_service(socket, address, request)
   return response
 end
 
-local function forward_auth(txn, address, service, path, copied)
+-- `names` has a comma before and after each name.
+local function keep_cookies(txn, lines, names)
+  local kept = {}
+  for _, line in ipairs(lines or {}) do
+    local name = line:match('^([^=,%s]+)%s*=')
+    if name and names:find(',' .. name .. ',', 1, true) then kept[#kept + 1] = line end
+  end
+  if #kept > 0 then txn:set_var('txn.cookies', table.concat(kept, '\n')) end
+end
+
+local function return_cookies(txn)
+  for line in txn:get_var('txn.cookies'):gmatch('[^\n]+') do txn.http:res_add_header('set-cookie', line) end
+end
+
+local function forward_auth(txn, address, service, path, copied, cookies)
   local socket = core.tcp()
   local response = ask_service(socket, address, build_request(txn, service, path))
   socket:close()
@@ -187,8 +201,10 @@ local function forward_auth(txn, address, service, path, copied)
     txn.http:req_del_header(name)
     for _, value in ipairs(response.headers[name] or {}) do txn.http:req_add_header(name, value) end
   end
+  keep_cookies(txn, response.headers['set-cookie'], cookies)
   txn:set_var('txn.admitted', true)
 end
 
 core.register_action('kith_basic_auth', {'http-req'}, basic_auth, 1)
-core.register_action('kith_forward_auth', {'http-req'}, forward_auth, 4)
+core.register_action('kith_forward_auth', {'http-req'}, forward_auth, 5)
+core.register_action('kith_return_cookies', {'http-res'}, return_cookies, 0)

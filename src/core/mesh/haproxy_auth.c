@@ -166,6 +166,13 @@ static void write_forward_auth(struct buf *out, const struct route_forward_auth 
         buf_str(out, " ,");
         for (uint32_t i = 0; i < auth->copy_headers_n; i++)
             buf_printf(out, BYTES_FMT ",", BYTES_ARG(auth->copy_headers[i]));
+        buf_str(out, " ,");
+        for (uint32_t i = 0; i < auth->copy_cookies_n; i++)
+            buf_printf(out, BYTES_FMT ",", BYTES_ARG(auth->copy_cookies[i]));
+        buf_str(out,
+                auth->copy_cookies_n
+                    ? "\n  http-response lua.kith_return_cookies if { var(txn.cookies) -m found }"
+                    : "");
         buf_str(out, "\n  .endif\n");
     }
     buf_str(out, UNAVAILABLE " unless { var(txn.admitted) -m found }\n");

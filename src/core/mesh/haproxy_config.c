@@ -7,6 +7,7 @@
 #include "core/mesh/haproxy_marks.h"
 #include "core/mesh/haproxy_route.h"
 #include "core/mesh/haproxy_stale.h"
+#include "core/mesh/haproxy_sticky.h"
 #include "core/mesh/haproxy_tls.h"
 #include "core/mesh/haproxy_trace.h"
 #include "core/mesh/requests.h"
@@ -91,6 +92,18 @@ void haproxy_write_server_options(struct buf *out, const struct mesh *m,
     buf_printf(out, " id %u", (unsigned)server->haproxy_id);
 }
 
+static bool aborts_on_close(const struct mesh_spec *spec)
+{
+    return spec->kind == MESH_KIND_HTTP &&
+           (spec->client_close == CLIENT_CLOSE_DEFAULT ? spec->aborts_by_default
+                                                       : spec->client_close == CLIENT_CLOSE_ABORT);
+}
+
+void haproxy_write_client_close(struct buf *out, const struct mesh_spec *spec)
+{
+    buf_str(out, aborts_on_close(spec) ? "  option abortonclose\n" : "  no option abortonclose\n");
+}
+
 /* ---- sections of the file ---- */
 
 static void write_scripts(struct buf *out, const struct mesh *m, const char *dir)
@@ -132,6 +145,12 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
                setup->socket_number);
     haproxy_ingress_write_global(out, &setup->ingress);
     write_scripts(out, m, setup->dir);
+}
+
+/* With `aborts`, a request ends when its client closes. The backend decides that, but a frontend watches for the close
+ * only if it has the option too, and can get it only from this section. */
+static void write_defaults(struct buf *out, bool aborts)
+{
     buf_str(out, "defaults\n"
                  "  log global\n"
                  "  timeout connect " CONNECT_TIMEOUT "\n"
@@ -146,6 +165,7 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
                  "  option idle-close-on-response\n"
                  "  option redispatch 1\n"
                  "  retries 2\n");
+    buf_str(out, aborts ? "  option abortonclose\n" : "");
 }
 
 /* HAProxy refuses an empty body, and any body with status 204 or 304 (RFC 9110, 6.4.1). */
@@ -255,9 +275,11 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
     }
     if (http && ingress_routes_count(&s->spec) && s->spec.balance == BALANCING_HASH)
         buf_str(out, REAL_CLIENT);
-    if (s->spec.traffic_n)
+    if (s->spec.traffic_n) {
         buf_printf(out, "  %s set-var(txn.share) rand(1000000)\n",
                    http ? "http-request" : "tcp-request content");
+        haproxy_sticky_write_share(out, s);
+    }
     haproxy_route_write_arrival(out, s);
     write_fallback(out, m, s);
     haproxy_hold_write_rules(out, s);
@@ -313,6 +335,7 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
                    (unsigned)(s->spec.response_timeout_ms ? s->spec.response_timeout_ms
                                                           : HAPROXY_SERVER_TIMEOUT_MS));
     }
+    haproxy_sticky_write_rules(out, s);
     write_balance(out, &s->spec);
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
@@ -375,18 +398,30 @@ bool haproxy_config_covers(const struct mesh *m, struct bytes previous)
     return known;
 }
 
+static void switch_defaults(struct buf *out, bool *aborts, bool wanted)
+{
+    if (*aborts != wanted)
+        write_defaults(out, wanted);
+    *aborts = wanted;
+}
+
 void haproxy_write_config(struct buf *out, struct mesh *m, const struct haproxy_setup *setup)
 {
+    bool aborts = false;
     struct mesh_service *s;
 
     write_global(out, m, setup);
+    write_defaults(out, aborts);
     haproxy_tls_write_listener(out, m);
     mesh_relay_write_config(out, m);
     buf_str(out, HAPROXY_FLOWS_TABLE HANDOFF_BACKENDS);
     haproxy_hold_write_backends(out, m);
     haproxy_stale_write_caches(out, m);
+    TREE_FOREACH (s, mesh_services, &m->services)
+        switch_defaults(out, &aborts, aborts || aborts_on_close(&s->spec));
     haproxy_ingress_write_config(out, m, &setup->ingress);
     TREE_FOREACH (s, mesh_services, &m->services) {
+        switch_defaults(out, &aborts, aborts_on_close(&s->spec));
         write_frontend(out, m, s);
         for (uint32_t canary = 0; canary < mesh_backend_count(s); canary++)
             write_backend(out, m, s, canary);

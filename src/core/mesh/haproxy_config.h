@@ -47,6 +47,9 @@ void haproxy_write_server_name(struct buf *out, const struct mesh_service *s,
 void haproxy_write_server_options(struct buf *out, const struct mesh *m,
                                   const struct mesh_service *s, const struct mesh_server *server);
 
+/* Writes what a backend of the ingress does when a client of this service closes its connection. */
+void haproxy_write_client_close(struct buf *out, const struct mesh_spec *spec);
+
 /* Appends one word that HAProxy reads as exactly this text (configuration.txt, 2.2). Not for log formats, in which %
  * has a meaning. */
 void haproxy_quote(struct buf *out, struct bytes text);

@@ -2,12 +2,16 @@
 
 #include "core/pki/keys.h"
 #include "core/wire/config_rules.h"
+#include "core/wire/ingress_names.h"
 #include "lib/base/mem.h"
 
 #include <string.h>
 
-#define CHALLENGES "challenges.list"
-#define SECURED    "secured.list" /* the names that have a certificate */
+#define CHALLENGES  "challenges.list"
+#define SELF_SIGNED "self-signed.pem"
+/* A line of the list needs a name, or the certificate would be served for all of its own. */
+#define NO_NAME "default.invalid"
+#define SECURED "secured.list" /* the names that have a certificate */
 
 enum loaded { LOADED_NONE, LOADED_OUTDATED, LOADED_CURRENT };
 
@@ -53,6 +57,8 @@ void haproxy_https_deinit(struct mesh_https *h)
     remove_certificate(h, c);
     buf_deinit(&h->thumbprint);
     buf_deinit(&h->challenges);
+    buf_deinit(&h->self_signed);
+    buf_deinit(&h->self_signed_lines);
 }
 
 /* ---- updates from the state machine ---- */
@@ -62,7 +68,7 @@ static void update_certificate(struct mesh_https *h, const struct served_certifi
     struct mesh_certificate *c =
         TREE_FIND(mesh_certificates, &h->certificates, &(struct mesh_certificate){.id = given->id});
 
-    if (!c && (!given->pem.len || !config_rules_is_host(given->name)))
+    if (!c && (!given->pem.len || !config_rules_is_route_host(given->name)))
         return;
     if (!c) {
         c = mem_alloc(sizeof(*c));
@@ -107,16 +113,57 @@ static bool update_challenges(struct mesh_https *h, const struct effect_certific
     return changed;
 }
 
+static bool update_self_signed(struct mesh_https *h, const struct effect_certificates *e)
+{
+    bool was_default = h->self_signed_is_default;
+    struct buf names = {0};
+
+    h->self_signed_is_default = false;
+    for (uint32_t i = 0; h->self_signed.len && i < e->self_signed_n; i++) {
+        h->self_signed_is_default |= ingress_name_is_any(e->self_signed[i]);
+        if (config_rules_is_host(e->self_signed[i]))
+            buf_printf(&names, SELF_SIGNED " " BYTES_FMT "\n", BYTES_ARG(e->self_signed[i]));
+    }
+    bool changed = replace_text(&h->self_signed_lines, buf_bytes(&names));
+
+    buf_deinit(&names);
+    return changed || was_default != h->self_signed_is_default;
+}
+
+static bool is_default(const struct mesh_certificate *c)
+{
+    return ingress_name_is_any(buf_bytes(&c->name));
+}
+
+/* The usable certificate of INGRESS_ANY_NAME, or NULL. */
+static struct mesh_certificate *find_default(const struct mesh_https *h)
+{
+    struct mesh_certificate *c;
+
+    TREE_FOREACH (c, mesh_certificates, (struct mesh_certificates *)(uintptr_t)&h->certificates) {
+        if (is_default(c) && !c->refusal.len)
+            return c;
+    }
+    return NULL;
+}
+
+bool haproxy_https_has_default(const struct mesh_https *h)
+{
+    return h->self_signed_is_default || find_default(h);
+}
+
 bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates *e)
 {
     bool had_any = haproxy_https_has_cert(h), reloads = update_challenges(h, e);
     struct mesh_certificate *c, *next;
 
+    reloads = update_self_signed(h, e) || reloads;
     for (uint32_t i = 0; i < e->certificates_n; i++)
         update_certificate(h, &e->certificates[i]);
     TREE_FOREACH_SAFE(c, mesh_certificates, &h->certificates, next)
     {
-        reloads = reloads || !c->seen;
+        reloads =
+            reloads || !c->seen || (is_default(c) && c->loaded == LOADED_NONE && !c->refusal.len);
         if (c->seen)
             c->seen = false;
         else
@@ -127,7 +174,7 @@ bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates
 
 bool haproxy_https_has_cert(const struct mesh_https *h)
 {
-    return h->count > h->refused;
+    return h->count > h->refused || h->self_signed_lines.len || h->self_signed_is_default;
 }
 
 /* ---- the configuration ---- */
@@ -160,20 +207,27 @@ void haproxy_https_write_location(struct buf *out, struct bytes port)
         buf_printf(
             out,
             "  http-request set-var-fmt(txn.secure) %%[var(txn.secure)]:" BYTES_FMT
-            " if { var(txn.secure) -m found } { dst_port,sub(txn.port) -m int eq 0 } !{ var(txn.hop1) -m found }\n",
+            " if { var(txn.secure) -m found } { dst_port,sub(txn.port) -m int eq 0 } !{ var(txn.hop1) -m found } !{ fc_rcvd_proxy }\n",
             BYTES_ARG(port));
 }
 
 uint32_t haproxy_https_max_files(const struct mesh_https *h)
 {
-    return h->count + 3;
+    return h->count + 4;
 }
 
 void haproxy_https_add_files(struct haproxy_files *f, struct mesh_https *h)
 {
     struct buf text = {0}, list = {0}, names = {0};
-    struct mesh_certificate *c;
+    struct mesh_certificate *c = find_default(h);
 
+    if (c || h->self_signed_is_default)
+        buf_printf(&list, "%s " NO_NAME "\n", c ? buf_cstr(&c->file) : SELF_SIGNED);
+    if (h->self_signed_lines.len || h->self_signed_is_default) {
+        buf_append(&list, h->self_signed_lines.data, h->self_signed_lines.len);
+        buf_append(&text, h->self_signed.data, h->self_signed.len);
+        haproxy_files_add(f, SELF_SIGNED, &text);
+    }
     buf_append(&text, h->challenges.data, h->challenges.len);
     if (text.len)
         haproxy_files_add(f, CHALLENGES, &text);
@@ -183,7 +237,8 @@ void haproxy_https_add_files(struct haproxy_files *f, struct mesh_https *h)
             continue;
         buf_append(&text, c->pem.data, c->pem.len);
         haproxy_files_add(f, buf_cstr(&c->file), &text);
-        buf_printf(&list, "%s %s\n", buf_cstr(&c->file), buf_cstr(&c->name));
+        if (!is_default(c))
+            buf_printf(&list, "%s %s\n", buf_cstr(&c->file), buf_cstr(&c->name));
         buf_printf(&names, "%s\n", buf_cstr(&c->name));
     }
     if (h->configured) {
@@ -221,7 +276,8 @@ void haproxy_https_write_commands(struct buf *out, struct mesh_https *h)
         return;
     h->pending = false;
     TREE_FOREACH (c, mesh_certificates, &h->certificates) {
-        if (c->loaded != LOADED_CURRENT && !c->refusal.len)
+        if (!c->refusal.len &&
+            (c->loaded == LOADED_OUTDATED || (c->loaded == LOADED_NONE && !is_default(c))))
             write_load_commands(out, c);
     }
 }

@@ -5,7 +5,8 @@
  * HTTPS.
  *
  * A certificate is served only for the name that it was given for, whatever other names it has. A new or renewed one is
- * loaded by runtime commands. The first one, and a removal, need a reload.
+ * loaded by runtime commands. The first one, and a removal, need a reload. That of INGRESS_ANY_NAME is the default
+ * for all other names.
  *
  * The response to a challenge is its token and the thumbprint of the account key (RFC 8555, 8.3). So a host needs to
  * know nothing about an order.
@@ -23,8 +24,12 @@ struct mesh_https { /* valid and empty when zeroed */
     struct mesh_certificates certificates;
     uint32_t count, refused;
     struct buf thumbprint, challenges; /* `challenges` lists host names, one per line */
-    bool configured;                   /* HAProxy's configuration has HAPROXY_CERTIFICATES */
-    bool pending;                      /* HAProxy may lack a certificate */
+    struct buf
+        self_signed; /* a certificate with its key, which the daemon provides before it is needed */
+    struct buf self_signed_lines; /* of HAPROXY_CERTIFICATES */
+    bool self_signed_is_default;
+    bool configured; /* HAProxy's configuration has HAPROXY_CERTIFICATES */
+    bool pending;    /* HAProxy may lack a certificate */
 };
 
 void haproxy_https_deinit(struct mesh_https *h);
@@ -33,6 +38,8 @@ void haproxy_https_deinit(struct mesh_https *h);
 bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates *e);
 /* Whether there is a certificate to serve. */
 bool haproxy_https_has_cert(const struct mesh_https *h);
+/* Whether the first of HAPROXY_CERTIFICATES is for all names. */
+bool haproxy_https_has_default(const struct mesh_https *h);
 
 /* These write frontend rules: the response to ACME challenges, and the HTTPS URL to redirect to (txn.secure). Both
  * read txn.name (the requested host name), and the second also the variables of haproxy_forwarded.h. */

@@ -12,6 +12,10 @@
 #define FRONTEND   "frontend .entry\n"
 #define BIND       "  bind "
 #define HEALTH_MAP "health.map"
+#define BALANCERS  "balancers.list"
+
+/* Afterwards `src` is the client. Nobody else may send the header, because it can name any address. */
+#define EXPECT_PROXY "  tcp-request connection expect-proxy layer4 if { src -f " BALANCERS " }\n"
 
 /* The default of 64 KiB limits an upload to 1.3 MB/s at a round trip of 50 ms. Before 2.8 there is one setting for
  * clients and servers. */
@@ -42,17 +46,25 @@
 
 /* ---- settings and health ---- */
 
+/* Returns true if the list has changed. */
+static bool replace_ranges(struct buf *list, const struct bytes *ranges, uint32_t n)
+{
+    struct buf next = {0};
+
+    haproxy_forwarded_write_list(&next, ranges, n);
+    bool changed = !bytes_equal(buf_bytes(&next), buf_bytes(list));
+
+    buf_deinit(list);
+    *list = next;
+    return changed;
+}
+
 bool haproxy_ingress_update(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s)
 {
-    struct buf trusted = {0};
+    bool changed = replace_ranges(&in->trusted, e->trusted_proxies, e->trusted_proxies_n);
 
-    haproxy_forwarded_write_list(&trusted, e->trusted_proxies, e->trusted_proxies_n);
-    bool changed = !bytes_equal(buf_bytes(&trusted), buf_bytes(&in->trusted));
-
-    buf_deinit(&in->trusted);
-    in->trusted = trusted;
     in->healthy_until_s = e->healthy ? now_s + HAPROXY_HEALTH_S : 0;
-    return changed;
+    return replace_ranges(&in->balancers, e->proxy_protocol, e->proxy_protocol_n) || changed;
 }
 
 void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh *m)
@@ -69,6 +81,8 @@ void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh *m)
     haproxy_files_add(f, HEALTH_MAP, &text);
     buf_append(&text, in->trusted.data, in->trusted.len);
     haproxy_files_add(f, HAPROXY_TRUSTED, &text);
+    buf_append(&text, in->balancers.data, in->balancers.len);
+    haproxy_files_add(f, BALANCERS, &text);
     buf_deinit(&text);
 }
 
@@ -108,7 +122,8 @@ const char *haproxy_ingress_socket(const char *address)
     return haproxy_ingress_is_https(address) ? address + bytes_str(HTTPS).len : address;
 }
 
-static void write_certificates(struct buf *out, const struct haproxy_listeners *listeners)
+static void write_certificates(struct buf *out, const struct haproxy_listeners *listeners,
+                               bool has_default)
 {
     buf_str(out, " ssl");
     if (listeners->certificates) {
@@ -117,11 +132,12 @@ static void write_certificates(struct buf *out, const struct haproxy_listeners *
     }
     if (listeners->managed) /* the first of the list must not become the default for other names */
         buf_printf(out, " crt-list " HAPROXY_CERTIFICATES "%s",
-                   listeners->certificates ? "" : " strict-sni");
+                   listeners->certificates || has_default ? "" : " strict-sni");
     buf_str(out, " alpn h2,http/1.1 ssl-min-ver TLSv1.2");
 }
 
-static void write_binds(struct buf *out, const struct haproxy_listeners *listeners)
+static void write_binds(struct buf *out, const struct haproxy_listeners *listeners,
+                        const struct mesh_https *https)
 {
     for (uint32_t i = 0; i < listeners->addresses_n; i++) {
         const char *socket = haproxy_ingress_socket(listeners->addresses[i]);
@@ -130,7 +146,7 @@ static void write_binds(struct buf *out, const struct haproxy_listeners *listene
             continue;
         buf_printf(out, BIND "%s%s", socket, listeners->v6only && *socket == '[' ? " v6only" : "");
         if (haproxy_ingress_is_https(listeners->addresses[i]))
-            write_certificates(out, listeners);
+            write_certificates(out, listeners, haproxy_https_has_default(https));
         buf_byte(out, '\n');
     }
 }
@@ -216,7 +232,8 @@ void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
     if (!m->ingress.configured)
         return;
     buf_str(out, FRONTEND "  mode http\n");
-    write_binds(out, listeners);
+    write_binds(out, listeners, &m->https);
+    buf_str(out, m->ingress.balancers.len ? EXPECT_PROXY : "");
     buf_str(out, UNANSWERED_FORMAT HEALTH NORMALIZE_HOST HAPROXY_DROP_ROUTE_HEADER);
     haproxy_https_write_challenge(out, &m->https);
     haproxy_route_table_write_name(out, m);

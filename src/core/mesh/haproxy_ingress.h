@@ -37,7 +37,7 @@ void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
                                   const struct haproxy_listeners *listeners);
 
 /* haproxy_ingress_add_files() adds at most this many files. */
-#define HAPROXY_INGRESS_FILES (2 + HAPROXY_AUTH_FILES + HAPROXY_ROUTE_TABLE_FILES)
+#define HAPROXY_INGRESS_FILES (3 + HAPROXY_AUTH_FILES + HAPROXY_ROUTE_TABLE_FILES)
 void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh *m);
 /* Appends the command that updates the health URL, if one is needed. */
 void haproxy_ingress_write_commands(struct buf *out, struct mesh_ingress *in);

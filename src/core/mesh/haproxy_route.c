@@ -3,6 +3,7 @@
 #include "core/mesh/access_lines.h"
 #include "core/mesh/haproxy_auth.h"
 #include "core/mesh/haproxy_config.h"
+#include "core/mesh/haproxy_cors.h"
 #include "core/wire/config_rules.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/route_regex.h"
@@ -65,6 +66,21 @@ const char *haproxy_route_backend(const struct mesh_service *s, uint32_t route, 
                         route ? arena_printf(mem, ".%u", (unsigned)route) : "");
 }
 
+void haproxy_route_write_regex(struct buf *out, struct bytes regex)
+{
+    buf_str(out, BOUNDED_SEARCH "(?:");
+    for (size_t i = 0; i < regex.len; i++) {
+        bool escaped = regex.data[i] == '\\';
+        uint8_t c = regex.data[i += escaped];
+
+        if (c == '\'' || c == '"' || c == '\\')
+            buf_printf(out, "\\x%02x", c);
+        else
+            buf_printf(out, "%s%c", escaped ? "\\" : "", c);
+    }
+    buf_byte(out, ')');
+}
+
 /* ---- redirects ---- */
 
 /* Writes an expression that replaces the matches in `sample`. The arguments of a converter have a second level of
@@ -74,17 +90,9 @@ static void write_substitution(struct buf *out, const char *sample, struct bytes
 {
     struct buf text = {0};
 
-    buf_printf(&text, "%s,regsub('" BOUNDED_SEARCH "(?:", sample);
-    for (size_t i = 0; i < regex.len; i++) {
-        bool escaped = regex.data[i] == '\\';
-        uint8_t c = regex.data[i += escaped];
-
-        if (c == '\'' || c == '"' || c == '\\')
-            buf_printf(&text, "\\x%02x", c);
-        else
-            buf_printf(&text, "%s%c", escaped ? "\\" : "", c);
-    }
-    buf_str(&text, ")','");
+    buf_printf(&text, "%s,regsub('", sample);
+    haproxy_route_write_regex(&text, regex);
+    buf_str(&text, "','");
     while (replacement.len) {
         int group = route_regex_take_group(&replacement);
 
@@ -283,6 +291,7 @@ void haproxy_route_write_backend(struct buf *out, const struct mesh *m,
                haproxy_route_backend(s, route, &mem), s->spec.http2 ? HTTP2_REUSE : HTTP1_REUSE,
                BYTES_ARG(find_ingress_caller(s)->value), s->spec.http2 ? " proto h2" : "");
     arena_deinit(&mem);
+    haproxy_write_client_close(out, &s->spec);
     if (s->spec.access_log)
         access_line_write_rules(out, s->name);
     if (m->https.configured && !r.no_redirect)
@@ -295,6 +304,9 @@ void haproxy_route_write_backend(struct buf *out, const struct mesh *m,
         buf_str(out, REQUEST "set-header host %[req.fhdr(host)]\n");
     write_allowlist(out, &r);
     write_rate_limit(out, &r.rate_limit);
+    haproxy_cors_write_rules(out, &r.cors);
+    for (uint32_t i = 0; i < r.earlier_redirects_n; i++)
+        write_redirect_to(out, &r.earlier_redirects[i]);
     write_redirect_to(out, &r.redirect_to);
     haproxy_auth_write_rules(out, m, s, route);
     write_maintenance(out, s, &r.maintenance);

@@ -22,6 +22,9 @@ const char *haproxy_route_backend(const struct mesh_service *s, uint32_t route, 
 void haproxy_route_write_backend(struct buf *out, const struct mesh *m,
                                  const struct mesh_service *s, uint32_t route);
 
+/* Writes a regex of route_regex.h, without quotes in it, and with a bound on the work for a match. */
+void haproxy_route_write_regex(struct buf *out, struct bytes regex);
+
 /* These write rules of the service's frontend: the first before its fallbacks, the second before its canaries. */
 void haproxy_route_write_arrival(struct buf *out, const struct mesh_service *s);
 void haproxy_route_write_ports(struct buf *out, const struct mesh_service *s);

@@ -29,13 +29,33 @@ static bool has_protected_route(struct mesh *m)
     return false;
 }
 
-/* A wildcard must not match user@admin.shop.example, which an application may read as a protected name. */
+static bool has_any_name(struct mesh *m)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        if (ingress_names_have_any(&s->spec))
+            return true;
+    }
+    return false;
+}
+
+/* A host name, or an IP address. By now its first label may have become a wildcard. */
+#define IS_PLAIN_NAME                                                                              \
+    " { var(txn.name) -m reg '^([*]|[-_a-z0-9]+)([.][-_a-z0-9]+)*$|^[[][.:0-9a-f]+[]]$' }"
+
+/* No pattern must match user@admin.shop.example, which an application may read as a protected name. */
 void haproxy_route_table_write_name(struct buf *out, struct mesh *m)
 {
     buf_str(out, "  acl known var(txn.site) -m found\n");
     buf_str(out, SET "(txn.site) var(txn.name),map_str(" NAMES_MAP ")\n");
     buf_printf(out, SET "(txn.name) 'var(txn.name),regsub(\"^%s+[.]\",\"*.\")' unless known\n",
                has_protected_route(m) ? "[-_a-z0-9]" : "[^.]");
+    buf_str(out, SET "(txn.site) var(txn.name),map_str(" NAMES_MAP ") unless known\n");
+    if (!has_any_name(m))
+        return;
+    buf_printf(out, SET "(txn.name) str(" INGRESS_ANY_NAME ") if !known%s\n",
+               has_protected_route(m) ? IS_PLAIN_NAME : "");
     buf_str(out, SET "(txn.site) var(txn.name),map_str(" NAMES_MAP ") unless known\n");
 }
 

@@ -10,8 +10,8 @@
  */
 #include "core/mesh/mesh.h"
 
-/* These write frontend rules. The first replaces txn.name with its wildcard if no route has that exact name. The second
- * selects the backend, if a route matches. */
+/* These write frontend rules. If no route has the exact name, the first replaces txn.name with its wildcard, or else
+ * with INGRESS_ANY_NAME. The second selects the backend, if a route matches. */
 void haproxy_route_table_write_name(struct buf *out, struct mesh *m);
 void haproxy_route_table_write_path(struct buf *out, struct mesh *m);
 

@@ -19,6 +19,9 @@
 /* Some systems prefer P-384, which is ten times slower in OpenSSL. */
 #define CURVES "X25519:P-256"
 
+/* For `mesh: https`. Such an instance has a self-signed certificate, or one for its public name. */
+#define TO_HTTPS " ssl verify none"
+
 /* ---- to other hosts ---- */
 
 void haproxy_tls_write_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
@@ -30,6 +33,8 @@ void haproxy_tls_write_server(struct buf *out, const struct mesh *m, const struc
         hostport_print(out, server->addr, server->port);
         if (s->relay_sni.len)
             mesh_relay_write_server(out, &m->relay, s->relay_sni);
+        else if (s->spec.https)
+            buf_str(out, TO_HTTPS);
         return;
     }
     mesh_identity_write_name(&name, &(struct mesh_identity){s->name, server->id, 0}, &server->node);
@@ -64,6 +69,35 @@ void haproxy_tls_load_ca(struct buf *out, const struct mesh *m, const struct mes
 
 /* ---- from other hosts ---- */
 
+static void write_local_backend(struct buf *out, const struct mesh *m, const char *name,
+                                const char *options)
+{
+    struct bytes local = buf_bytes(&m->tls.local_addr);
+
+    /* HAProxy reads what follows the last colon as the port. Without one, it uses the destination port. */
+    buf_printf(out, "backend %s\n  mode tcp\n  server here " BYTES_FMT "%s%s\n", name,
+               BYTES_ARG(local), local.len && memchr(local.data, ':', local.len) ? ":" : "",
+               options);
+}
+
+/* The caller's TLS ends here, so this host starts another for an instance that expects it. */
+static void write_local_backends(struct buf *out, const struct mesh *m)
+{
+    struct mesh_service *s;
+    bool has_https = false;
+
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
+        if (s->spec.https)
+            buf_printf(out, "  use_backend .local.https if { var(sess.to) -m str " BYTES_FMT " }\n",
+                       BYTES_ARG(s->name));
+        has_https |= s->spec.https;
+    }
+    buf_str(out, "  default_backend .local\n"); /* HAProxy 3.3 refuses the frontend's name */
+    write_local_backend(out, m, ".local", "");
+    if (has_https)
+        write_local_backend(out, m, ".local.https", TO_HTTPS);
+}
+
 void haproxy_tls_write_listener(struct buf *out, const struct mesh *m)
 {
     struct mesh_node *n;
@@ -86,14 +120,8 @@ void haproxy_tls_write_listener(struct buf *out, const struct mesh *m)
             "  error-log-format \"" REFUSAL_MARK " %ci -- - %[ssl_fc_sni] %[ssl_fc_err_str]\"\n"
             "  tcp-request content set-var(sess.id) ssl_fc_sni,lower,field(2,.)\n");
     haproxy_access_write_inbound(out, m);
-    buf_str(out, "  tcp-request content set-dst-port var(sess.id),map_str_int(" PORT_MAP ",0)\n"
-                 "  default_backend .local\n" /* HAProxy 3.3 refuses the frontend's name */
-                 "backend .local\n  mode tcp\n  server here ");
-    struct bytes local = buf_bytes(&m->tls.local_addr);
-
-    /* HAProxy reads what follows the last colon as the port. Without one, it uses the destination port. */
-    buf_printf(out, BYTES_FMT "%s\n", BYTES_ARG(local),
-               local.len && memchr(local.data, ':', local.len) ? ":" : "");
+    buf_str(out, "  tcp-request content set-dst-port var(sess.id),map_str_int(" PORT_MAP ",0)\n");
+    write_local_backends(out, m);
 }
 
 /* Whether other hosts reach the server through this host's HAProxy. */

@@ -53,6 +53,7 @@ void mesh_deinit(struct mesh *m)
     mesh_tls_deinit(&m->tls);
     mesh_relay_deinit(&m->relay);
     buf_deinit(&m->ingress.trusted);
+    buf_deinit(&m->ingress.balancers);
     haproxy_https_deinit(&m->https);
 }
 

@@ -167,6 +167,7 @@ TREE_FUNCTIONS(mesh_services, mesh_service, by_name, mesh_service_compare)
 
 struct mesh_ingress {                         /* see haproxy_ingress.h */
     struct buf trusted;                       /* the proxies, one per line */
+    struct buf balancers;                     /* likewise those that send the PROXY protocol */
     int64_t healthy_until_s, applied_until_s; /* wall clock */
     bool configured;                          /* HAProxy's configuration has the ingress */
 };

@@ -65,6 +65,11 @@ bool config_rules_is_host(struct bytes text)
     return is_made_of(domain, "-.") && domain.data[0] != '.' && parent.len && parent.data[0] != '.';
 }
 
+bool config_rules_is_route_host(struct bytes text)
+{
+    return ingress_name_is_any(text) || config_rules_is_host(text);
+}
+
 /* RFC 3986, 3.3. A request has any other character percent-encoded, so it could never match. */
 bool config_rules_is_path(struct bytes text)
 {
@@ -113,7 +118,7 @@ bool config_rules_check_ingress(const struct mesh_spec *m, struct buf *why)
     for (uint32_t i = 0; m->host.len && i < ingress_names_count(m); i++) {
         struct bytes host = ingress_names_get(m, i).host;
 
-        if (!config_rules_is_host(host))
+        if (!config_rules_is_route_host(host))
             return fail_with(
                 why, "ingress.host: write the name alone, such as shop.example or *.shop.example");
         for (uint32_t k = 0; k < i; k++) {
@@ -126,6 +131,21 @@ bool config_rules_check_ingress(const struct mesh_spec *m, struct buf *why)
     return true;
 }
 
+static bool check_sticky(const struct mesh_spec *m, struct buf *why)
+{
+    const struct mesh_sticky *s = &m->sticky;
+
+    if (!s->enabled)
+        return true;
+    if (s->cookie.len && !config_rules_is_token(s->cookie))
+        return fail_with(why, "sticky.cookie must consist of letters, digits and -_.");
+    if (s->cookie.len && bytes_equal(s->cookie, m->cookie))
+        return fail_with(
+            why, "sticky.cookie is set by the proxy, so it must differ from the cookie of balance");
+    return s->same_site != COOKIE_SAME_SITE_NONE || s->secure ||
+           fail_with(why, "sticky: browsers refuse `same_site: none` without `secure: true`");
+}
+
 static bool check_mesh(const struct mesh_spec *m, struct buf *why)
 {
     if (m->kind != MESH_KIND_HTTP &&
@@ -134,11 +154,15 @@ static bool check_mesh(const struct mesh_spec *m, struct buf *why)
         return fail_with(
             why,
             "ingress, shed_load, a fallback response, and balancing by header or cookie need mesh: http");
+    if (m->kind != MESH_KIND_HTTP && (m->sticky.enabled || m->https || m->client_close))
+        return fail_with(why, "sticky and client_close need mesh: http");
+    if (m->https && m->http2)
+        return fail_with(why, "mesh: https uses HTTP/1.1");
     if ((m->header.len && !config_rules_is_token(m->header)) ||
         (m->cookie.len && !config_rules_is_token(m->cookie)))
         return fail_with(
             why, "balance: a header or cookie name must consist of letters, digits and -_.");
-    if ((m->host.len && !config_rules_is_host(m->host)) ||
+    if ((m->host.len && !config_rules_is_route_host(m->host)) ||
         (m->path.len && !config_rules_is_path(m->path)))
         return fail_with(
             why, "ingress needs a host name and the path of a URL, such as shop.example and /api");
@@ -148,7 +172,8 @@ static bool check_mesh(const struct mesh_spec *m, struct buf *why)
         if (!label_is_valid(m->allow[i]))
             return fail_with(why, "allow must list names of services");
     }
-    return config_rules_check_ingress(m, why) && check_fallback(&m->fallback_response, why);
+    return config_rules_check_ingress(m, why) && check_sticky(m, why) &&
+           check_fallback(&m->fallback_response, why);
 }
 
 /* ---- the message bus ---- */

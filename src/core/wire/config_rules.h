@@ -20,6 +20,8 @@ bool config_rules_check_ingress(const struct mesh_spec *mesh, struct buf *why);
 bool config_rules_is_token(struct bytes text);
 /* These validate the host name and the path of an ingress. A wildcard is `*.` before at least two labels. */
 bool config_rules_is_host(struct bytes text);
+/* Also accepts INGRESS_ANY_NAME. */
+bool config_rules_is_route_host(struct bytes text);
 bool config_rules_is_path(struct bytes text);
 /* Whether the name or the path has a character that hosts below feature level 4 do not route. */
 bool config_rules_is_new_route(const struct mesh_spec *mesh);

@@ -45,6 +45,15 @@ struct ingress_name ingress_names_get(const struct mesh_spec *mesh, uint32_t ind
                                  .author = mesh->author};
 }
 
+bool ingress_names_have_any(const struct mesh_spec *mesh)
+{
+    for (uint32_t i = 0, n = ingress_names_count(mesh); i < n; i++) {
+        if (ingress_name_is_any(ingress_names_get(mesh, i).host))
+            return true;
+    }
+    return false;
+}
+
 static void set_plain_names(struct mesh_spec *mesh, const struct ingress_name *names,
                             uint32_t count)
 {
@@ -221,6 +230,11 @@ bool ingress_name_equal(struct bytes a, struct bytes b)
 bool ingress_name_is_wildcard(struct bytes host)
 {
     return bytes_starts(host, bytes_str("*."));
+}
+
+bool ingress_name_is_any(struct bytes host)
+{
+    return bytes_equal_str(host, INGRESS_ANY_NAME);
 }
 
 struct bytes ingress_name_parent(struct bytes host)

@@ -9,6 +9,9 @@
 
 #define INGRESS_TOTAL_NAMES_MAX 128u
 
+/* Its routes get the requests for all names that have none of their own. It is not a wildcard. */
+#define INGRESS_ANY_NAME "*"
+
 /* An access log is stored like the output of an instance in this slot. */
 #define INGRESS_LOG_SLOT "ingress"
 
@@ -24,6 +27,7 @@ void ingress_routes_clear(struct mesh_spec *mesh);
 /* A name occurs once for each route that has it. */
 uint32_t ingress_names_count(const struct mesh_spec *mesh);
 struct ingress_name ingress_names_get(const struct mesh_spec *mesh, uint32_t index);
+bool ingress_names_have_any(const struct mesh_spec *mesh);
 /* Returns the index of the name's route. */
 uint32_t ingress_names_route(const struct mesh_spec *mesh, uint32_t index);
 /* Replaces each name with the one at its index. An empty host removes the name, and the last name its route. */
@@ -45,6 +49,7 @@ struct bytes ingress_name_normalize(struct bytes host, struct arena *mem);
 /* Whether both names have the same normal form. */
 bool ingress_name_equal(struct bytes a, struct bytes b);
 bool ingress_name_is_wildcard(struct bytes host);
+bool ingress_name_is_any(struct bytes host);
 /* Returns the name without its first label; empty if it has only one. */
 struct bytes ingress_name_parent(struct bytes host);
 /* Whether the name is the domain or a subdomain of it. Both are in normal form. */

@@ -3,23 +3,30 @@
 #include "core/wire/ingress_names.h"
 #include "core/wire/text.h"
 
-#define EXACT_NAME_RANK 4096u /* above that of any path */
-#define SHOWN_MAX       64u   /* of a name or path in a message */
+#define SHOWN_MAX 64u /* of a name or path in a message */
+
+/* 0 if `host` does not match the name. */
+static size_t rank_name(struct bytes host, struct bytes name)
+{
+    if (ingress_name_equal(host, name))
+        return 2 * ROUTE_LOOKUP_NAMED_RANK;
+    if (ingress_name_is_wildcard(host) &&
+        ingress_name_equal(ingress_name_parent(host), ingress_name_parent(name)))
+        return ROUTE_LOOKUP_NAMED_RANK;
+    return ingress_name_is_any(host);
+}
 
 struct route_choice route_lookup(const struct mesh_spec *mesh, struct bytes name, struct bytes path)
 {
     struct route_choice best = {0};
 
     for (uint32_t i = 0, n = mesh ? ingress_names_count(mesh) : 0; i < n; i++) {
-        struct bytes host = ingress_names_get(mesh, i).host;
-        bool exact = ingress_name_equal(host, name);
+        size_t name_rank = rank_name(ingress_names_get(mesh, i).host, name);
 
-        if (!exact && !(ingress_name_is_wildcard(host) &&
-                        ingress_name_equal(ingress_name_parent(host), ingress_name_parent(name))))
+        if (!name_rank)
             continue;
         struct route_spec r = ingress_routes_get(mesh, ingress_names_route(mesh, i));
-        size_t rank =
-            (exact ? EXACT_NAME_RANK : 1) + 2 * route_path(&r).len + (r.match == PATH_MATCH_EXACT);
+        size_t rank = name_rank + 2 * route_path(&r).len + (r.match == PATH_MATCH_EXACT);
 
         if (rank > best.rank && route_path_matches(route_path(&r), route_match(&r), path))
             best = (struct route_choice){rank, r};

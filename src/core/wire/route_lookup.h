@@ -4,6 +4,8 @@
 #include "core/wire/route_rules.h"
 #include "lib/base/arena.h"
 
+#define ROUTE_LOOKUP_NAMED_RANK ((size_t)4096) /* only a route for all names ranks lower */
+
 struct route_choice {
     size_t rank; /* how specific the route is; 0: there is none */
     struct route_spec route;

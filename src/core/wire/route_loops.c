@@ -35,8 +35,12 @@ static bool is_endless(const struct mesh_spec *mesh, const struct route_spec *r,
         struct route_choice own = route_lookup(mesh, name, path),
                             other =
                                 route_lookup(lookup ? lookup(arg, name, path) : NULL, name, path);
+        struct route_choice best = other.rank > own.rank ? other : own;
 
-        redirect = (other.rank > own.rank ? other : own).route.redirect_to;
+        /* The usual target of a route for all names is a name of another stack, which may not be known here. */
+        if (best.rank < ROUTE_LOOKUP_NAMED_RANK && host.len)
+            break;
+        redirect = best.route.redirect_to;
     }
     arena_deinit(&mem);
     return hops > HOPS_MAX;

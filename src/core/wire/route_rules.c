@@ -11,6 +11,8 @@
 #define HEADERS_MAX_BYTES 16384u
 #define PATH_RULE         "write the path as in a URL: / first, no ? or #, and %20 for a space"
 #define STATUS_RULE       "the status must be 301, 302, 303, 307 or 308"
+#define REGEX_RULE                                                                                 \
+    "the regex is malformed or too large, or has lookaround, a named group or a backreference"
 #define HEADER_RULE                                                                                \
     "a header's name consists of letters, digits and -_., and is not Content-Length, "             \
     "Transfer-Encoding or Kith-*"
@@ -23,6 +25,11 @@ bool route_is_protected(const struct route_spec *r)
 bool route_always_redirects(const struct route_spec *r)
 {
     return r->redirect_to.url.len && !r->redirect_to.regex.len;
+}
+
+bool route_has_cors(const struct route_cors *cors)
+{
+    return cors->origins_n || cors->origin_regex.len;
 }
 
 struct route_window route_rate_window(const struct route_rate_limit *limit)
@@ -102,7 +109,7 @@ static const char *check_substitution(struct bytes regex, struct bytes replaceme
     int groups = route_regex_count_groups(regex);
 
     if (groups < 0)
-        return "the regex is malformed or too large, or has lookaround, a named group or a backreference";
+        return REGEX_RULE;
     if (!replacement.len || !is_url_text(replacement))
         return "a regex needs a replacement, without spaces, quotes or control characters";
     while (replacement.len) {
@@ -131,6 +138,17 @@ static const char *check_redirect(const struct route_redirect *r)
         (url.host.len ? url.host.data[url.host.len - 1] == ':' : url.scheme.len > 0))
         return "write a host name, a path, or a URL that starts with http:// or https://";
     return r->keep_path && has_any(url.path, "?#") ? "keep_path needs a URL without ? and #" : NULL;
+}
+
+static const char *check_redirects(const struct route_spec *r)
+{
+    const char *problem = check_redirect(&r->redirect_to);
+
+    for (uint32_t i = 0; i < r->earlier_redirects_n && !problem; i++)
+        problem = r->earlier_redirects[i].regex.len && r->redirect_to.url.len
+                      ? check_redirect(&r->earlier_redirects[i])
+                      : "only the last redirect of a list may lack a regex";
+    return problem;
 }
 
 static const char *check_replace_path(const struct route_rewrite *r)
@@ -175,7 +193,43 @@ static const char *check_forward_auth(const struct route_forward_auth *a)
         return "name the service that authenticates";
     if (a->path.len && (a->path.data[0] != '/' || !is_url_text(a->path) || has_any(a->path, "#")))
         return "write the path as in a URL: / first, no #, and %20 for a space";
+    if (!are_all(a->copy_cookies, a->copy_cookies_n, config_rules_is_token))
+        return "a cookie's name consists of letters, digits and -_.";
     return are_all(a->copy_headers, a->copy_headers_n, is_header_name) ? NULL : HEADER_RULE;
+}
+
+/* A browser sends SCHEME://HOST[:PORT], so anything with a path could never match. */
+static bool is_origin(struct bytes text)
+{
+    const uint8_t *colon = text.len ? memchr(text.data, ':', text.len) : NULL;
+    size_t at = colon ? (size_t)(colon - text.data) : text.len;
+    struct bytes rest = bytes_of(text.data + at, text.len - at);
+
+    return bytes_equal_str(text, "*") || bytes_equal_str(text, "null") ||
+           (at && rest.len > 3 && bytes_starts(rest, bytes_str("://")) && is_url_text(text) &&
+            !has_any(bytes_of(rest.data + 3, rest.len - 3), "/*?#,"));
+}
+
+static bool is_cors_item(struct bytes text)
+{
+    return bytes_equal_str(text, "*") || config_rules_is_token(text);
+}
+
+static const char *check_cors(const struct route_cors *c)
+{
+    if (wire_is_zero(&route_cors_struct, c))
+        return NULL;
+    if (!route_has_cors(c))
+        return "list the origins, such as https://shop.example";
+    if (!are_all(c->origins, c->origins_n, is_origin))
+        return "an origin is \"*\", or a scheme and a host without a path, such as https://shop.example; for a pattern, use origin_regex";
+    if (c->origin_regex.len && route_regex_count_groups(c->origin_regex) < 0)
+        return REGEX_RULE;
+    return are_all(c->methods, c->methods_n, is_cors_item) &&
+                   are_all(c->headers, c->headers_n, is_cors_item) &&
+                   are_all(c->expose_headers, c->expose_headers_n, is_cors_item)
+               ? NULL
+               : "a method or header consists of letters, digits and -_., or is \"*\"";
 }
 
 static const char *check_rate_limit(const struct route_rate_limit *limit)
@@ -198,7 +252,7 @@ static bool has_name(const struct route_spec *r, uint32_t among, struct bytes ho
 static const char *check_names(const struct route_spec *first, const struct route_spec *r)
 {
     for (uint32_t i = 0; i < r->names_n; i++) {
-        if (!config_rules_is_host(r->names[i].host))
+        if (!config_rules_is_route_host(r->names[i].host))
             return "write the name alone, such as shop.example or *.shop.example";
         for (const struct route_spec *other = first; other <= r; other++) {
             if (route_match(other) == route_match(r) &&
@@ -224,7 +278,8 @@ static struct route_problem check_route(const struct mesh_spec *mesh, uint32_t i
                            ? NULL
                            : "list addresses and ranges, such as 10.0.0.0/8"},
         {"rate_limit", check_rate_limit(&r->rate_limit)},
-        {"redirect_to", check_redirect(&r->redirect_to)},
+        {"cors", check_cors(&r->cors)},
+        {"redirect_to", check_redirects(r)},
         {"basic_auth", check_basic_auth(&r->basic_auth)},
         {"forward_auth", check_forward_auth(&r->forward_auth)},
         {"strip_prefix",

@@ -17,6 +17,7 @@ struct route_problem route_rules_check(const struct mesh_spec *mesh);
 /* Whether the route refuses some clients. */
 bool route_is_protected(const struct route_spec *r);
 bool route_always_redirects(const struct route_spec *r);
+bool route_has_cors(const struct route_cors *cors);
 
 /* A rate limit as a sliding window. */
 struct route_window {

@@ -83,7 +83,7 @@ static bool start_task(struct acme_actor *a, struct task *task, struct report *r
     if (e->task == ACME_TASK_ACCOUNT) {
         pem_new_account(result, &r->mem);
     } else if (e->task == ACME_TASK_IMPORT) {
-        pem_inspect(result, e->pem, e->name, clock_wall_us() / KITH_SEC, &r->mem);
+        pem_inspect(result, e->pem, e, clock_wall_us() / KITH_SEC, &r->mem);
     } else if (lego_is_installed(result, &r->mem) && e->thumbprint.len > 0) {
         task->check = mem_alloc(sizeof *task->check);
         name_check_start(task->check, e, a->http);

@@ -361,7 +361,7 @@ static void read_certificate(const char *dir, const struct effect_acme *task,
         *name = '_';
     read_file_tail(&pem, dir, arena_printf(mem, WORK_DIR "/certificates/%s.crt", name));
     read_file_tail(&pem, dir, arena_printf(mem, WORK_DIR "/certificates/%s.key", name));
-    pem_inspect(ret, buf_bytes(&pem), task->name, clock_wall_us() / KITH_SEC, mem);
+    pem_inspect(ret, buf_bytes(&pem), task, clock_wall_us() / KITH_SEC, mem);
     keys_wipe(pem.data, pem.len);
     buf_deinit(&pem);
 }

@@ -15,12 +15,14 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define PORT             80 /* CAs use only this port (RFC 8555, 8.3) */
 #define ADDRESS_FAMILIES 2  /* a host may have an A and an AAAA record */
+#define CHALLENGE_PATH   "/.well-known/acme-challenge/"
 #define OUTPUT_MAX       16384
 
 /* Only the first failure is recorded. */
@@ -102,25 +104,32 @@ static bool has_route(const char *endpoint)
     return has;
 }
 
+static void send_request(struct name_target *target, struct http_call call)
+{
+    struct name_check *c = target->check;
+    struct arena mem = {0};
+    const char *why = "";
+    call.no_link_local = true;
+    call.uses_proxy = c->uses_proxy;
+    target->request = http_get_start(c->http, &call, target, &why);
+    if (target->request == NULL)
+        fail_unreachable(c, target->address, arena_printf(&mem, "cannot be queried: %s", why));
+    arena_deinit(&mem);
+}
+
 /* `label` names the target in errors. */
 static void start_request(struct name_check *c, struct bytes authority, const char *label)
 {
     struct name_target *target = &c->targets[c->targets_n++];
     struct arena mem = {0};
-    const char *why = "";
     const char *host = arena_printf(&mem, "Host: " BYTES_FMT, BYTES_ARG(c->task->name));
-    struct http_call call = {
-        .url = arena_printf(&mem, "http://" BYTES_FMT "/.well-known/acme-challenge/%s",
-                            BYTES_ARG(authority), buf_cstr(&c->token)),
-        .headers = &host,
-        .headers_n = 1,
-        .no_link_local = true,
-        .uses_proxy = c->uses_proxy};
-    target->check = c;
+    struct http_call call = {.url = arena_printf(&mem, "http://" BYTES_FMT CHALLENGE_PATH "%s",
+                                                 BYTES_ARG(authority), buf_cstr(&c->token)),
+                             .headers = &host,
+                             .headers_n = 1};
+    *target = (struct name_target){.check = c};
     snprintf(target->address, sizeof target->address, "%.47s", label);
-    target->request = http_get_start(c->http, &call, target, &why);
-    if (target->request == NULL)
-        fail_unreachable(c, label, arena_printf(&mem, "cannot be queried: %s", why));
+    send_request(target, call);
     arena_deinit(&mem);
 }
 
@@ -196,6 +205,44 @@ static void fetch_all(struct name_check *c)
     c->deadline_us = clock_now_us() + NAME_CHECK_TIMEOUT;
 }
 
+static bool redirects_to_https(const struct name_check *c, const char *url, struct arena *mem)
+{
+    const char *origin = arena_printf(mem, "https://" BYTES_FMT, BYTES_ARG(c->task->name));
+    if (url == NULL || strncasecmp(url, origin, strlen(origin)) != 0)
+        return false;
+    const char *path = url + strlen(origin);
+    path += strncmp(path, ":443", 4) == 0 ? 4 : 0;
+    return strcmp(path, arena_printf(mem, CHALLENGE_PATH BYTES_FMT,
+                                     BYTES_ARG(buf_bytes(&c->token)))) == 0;
+}
+
+/* CAs accept any certificate here, because the name may have none yet. */
+static void follow_redirect(struct name_target *target, const char *url, struct arena *mem)
+{
+    const char *connect_to =
+        arena_printf(mem, strchr(target->address, ':') ? "::[%s]:" : "::%s:", target->address);
+    target->is_redirected = true;
+    send_request(target,
+                 (struct http_call){.url = arena_str(mem, bytes_str(url)),
+                                    .connect_to = target->check->uses_proxy ? NULL : connect_to,
+                                    .skip_tls_verify = true});
+}
+
+static void fail_behind_proxy(struct name_target *target, const struct http_response *result,
+                              struct arena *mem)
+{
+    struct name_check *c = target->check;
+    if (c->outcome != ACME_OUTCOME_DONE)
+        return;
+    c->outcome = ACME_OUTCOME_UNREACHABLE;
+    buf_printf(
+        &c->error,
+        "the name's address %s redirects the challenge to HTTPS, where it fails (%s). If that is a CDN, list it in "
+        "`kith ingress set --trusted-proxies`, and let it accept any certificate until the first one is issued",
+        target->address,
+        result->status ? arena_printf(mem, "status %ld", result->status) : result->summary);
+}
+
 void name_check_on_response(const struct http_response *result)
 {
     struct name_target *target = result->owner;
@@ -203,11 +250,16 @@ void name_check_on_response(const struct http_response *result)
     struct arena mem = {0};
     const char *wanted =
         arena_printf(&mem, "%s." BYTES_FMT, buf_cstr(&c->token), BYTES_ARG(c->task->thumbprint));
+    bool is_correct = result->status == 200 && bytes_equal_str(result->body, wanted);
     target->request = NULL;
-    if (result->status == 0)
+    if (target->is_redirected && !is_correct)
+        fail_behind_proxy(target, result, &mem);
+    else if (redirects_to_https(c, result->redirect, &mem))
+        follow_redirect(target, result->redirect, &mem);
+    else if (result->status == 0)
         record_silence(c, target->address,
                        arena_printf(&mem, "does not answer (%s)", result->summary));
-    else if (result->status != 200 || !bytes_equal_str(result->body, wanted))
+    else if (!is_correct)
         fail_unreachable(
             c, target->address,
             arena_printf(&mem, "answers with something other than the challenge (status %ld)",

@@ -2,7 +2,8 @@
 #define KITH_DAEMON_NAME_CHECK_H
 /*
  * Tests a name in the way that the CA will: resolves it, and fetches a random HTTP-01 challenge from port 80 of each
- * address. An address to which this host has no route is skipped, since many hosts have no IPv6.
+ * address. An address to which this host has no route is skipped, since many hosts have no IPv6. A redirect to the
+ * same URL with HTTPS is followed, as a CDN sends it.
  *
  * While hosts are dead, as many addresses may be silent, provided that another one answers. They are counted and not
  * only compared, because a host's public address is often unknown to the cluster.
@@ -29,6 +30,7 @@ struct name_check { /* must not move after name_check_start() */
         struct name_check *check;
         char address[48];
         void *request;
+        bool is_redirected;
     } targets[NAME_CHECK_ADDRESSES];
     uint32_t targets_n, silent_n;
     struct buf silent;              /* describes the first silent address */

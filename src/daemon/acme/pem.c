@@ -10,10 +10,11 @@
 #include <sodium.h>
 #include <string.h>
 
-#define COORDINATE_BYTES 32
-#define KEY_ID_BYTES     20
-#define CLOCK_SLACK_S    300
-#define LAST_SECOND      INT64_C(253402300799) /* of the year 9999 */
+#define COORDINATE_BYTES   32
+#define KEY_ID_BYTES       20
+#define CLOCK_SLACK_S      300
+#define SELF_SIGNED_LIFE_S (INT64_C(3650) * 86400)
+#define LAST_SECOND        INT64_C(253402300799) /* of the year 9999 */
 
 void pem_fail(struct acme_result *ret, enum acme_outcome outcome, struct arena *mem,
               const char *format, ...)
@@ -41,6 +42,16 @@ static void move_pem(struct acme_result *ret, struct buf *text, struct arena *me
         ret->pem = arena_bytes(mem, buf_bytes(text));
     keys_wipe(text->data, text->len);
     buf_deinit(text);
+}
+
+/* The caller frees *ret in any case. */
+static int generate_key(gnutls_x509_privkey_t *ret)
+{
+    int r = gnutls_x509_privkey_init(ret);
+    return r < 0 ? r
+                 : gnutls_x509_privkey_generate(*ret, GNUTLS_PK_ECDSA,
+                                                GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1),
+                                                /* flags= */ 0);
 }
 
 /* ---- the account key ---- */
@@ -81,10 +92,7 @@ void pem_new_account(struct acme_result *ret, struct arena *mem)
     gnutls_x509_privkey_t key = NULL;
     struct buf pem = {0};
     gnutls_datum_t text;
-    int r = gnutls_x509_privkey_init(&key);
-    if (r >= 0)
-        r = gnutls_x509_privkey_generate(
-            key, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), /* flags= */ 0);
+    int r = generate_key(&key);
     if (r >= 0)
         r = compute_thumbprint(ret, key, mem);
     if (r >= 0)
@@ -179,7 +187,7 @@ static void validate_leaf(struct acme_result *ret, gnutls_x509_crt_t leaf, struc
     ret->not_before_ms = to_ms(gnutls_x509_crt_get_activation_time(leaf));
     ret->not_after_ms = to_ms(gnutls_x509_crt_get_expiration_time(leaf));
     ret->issuer = issuer_of(leaf, mem);
-    if (!covers_name(leaf, name, mem))
+    if (name.len && !ingress_name_is_any(name) && !covers_name(leaf, name, mem))
         pem_fail(ret, ACME_OUTCOME_FAILED, mem, "the certificate is not for " BYTES_FMT,
                  BYTES_ARG(name));
     else if (ret->not_after_ms <= now_s * 1000)
@@ -216,8 +224,19 @@ static void encode_bundle(struct acme_result *ret, const struct bundle *b, unsig
     move_pem(ret, &pem, mem);
 }
 
-void pem_inspect(struct acme_result *ret, struct bytes text, struct bytes name, int64_t now_s,
-                 struct arena *mem)
+static void list_covered(struct acme_result *ret, gnutls_x509_crt_t leaf,
+                         const struct effect_acme *task, struct arena *mem)
+{
+    struct bytes *names = arena_array(mem, task->names_n, sizeof *names);
+    ret->names = names;
+    for (uint32_t i = 0; i < task->names_n; i++) {
+        if (!ingress_name_is_any(task->names[i]) && covers_name(leaf, task->names[i], mem))
+            names[ret->names_n++] = arena_bytes(mem, task->names[i]);
+    }
+}
+
+void pem_inspect(struct acme_result *ret, struct bytes text, const struct effect_acme *task,
+                 int64_t now_s, struct arena *mem)
 {
     const gnutls_datum_t data = {(unsigned char *)arena_str(mem, text), (unsigned)text.len};
     struct bundle b = {0};
@@ -236,7 +255,8 @@ void pem_inspect(struct acme_result *ret, struct bytes text, struct bytes name, 
         pem_fail(ret, ACME_OUTCOME_FAILED, mem,
                  "the private key does not belong to the certificate");
     } else {
-        validate_leaf(ret, b.chain[find_leaf(&b)], name, now_s, mem);
+        validate_leaf(ret, b.chain[find_leaf(&b)], task->name, now_s, mem);
+        list_covered(ret, b.chain[find_leaf(&b)], task, mem);
         encode_bundle(ret, &b, find_leaf(&b), mem);
     }
     for (unsigned i = 0; i < b.chain_n; i++)
@@ -244,4 +264,36 @@ void pem_inspect(struct acme_result *ret, struct bytes text, struct bytes name, 
     gnutls_free(b.chain);
     gnutls_x509_privkey_deinit(b.key);
     keys_wipe(data.data, data.size);
+}
+
+/* ---- a self-signed certificate ---- */
+
+static int sign_self(gnutls_x509_crt_t leaf, gnutls_x509_privkey_t key, int64_t now_s)
+{
+    uint8_t serial[16];
+    randombytes_buf(serial, sizeof serial);
+    serial[0] = 1; /* positive, and without a leading zero */
+    int r = gnutls_x509_crt_set_version(leaf, 3);
+    r = r < 0 ? r : gnutls_x509_crt_set_serial(leaf, serial, sizeof serial);
+    r = r < 0 ? r : gnutls_x509_crt_set_dn(leaf, "CN=Kith temporary certificate", /* err= */ NULL);
+    r = r < 0 ? r : gnutls_x509_crt_set_activation_time(leaf, now_s - CLOCK_SLACK_S);
+    r = r < 0 ? r : gnutls_x509_crt_set_expiration_time(leaf, now_s + SELF_SIGNED_LIFE_S);
+    r = r < 0 ? r : gnutls_x509_crt_set_key(leaf, key);
+    return r < 0 ? r : gnutls_x509_crt_sign2(leaf, leaf, key, GNUTLS_DIG_SHA256, /* flags= */ 0);
+}
+
+void pem_new_self_signed(struct acme_result *ret, int64_t now_s, struct arena *mem)
+{
+    gnutls_x509_crt_t leaf = NULL;
+    struct bundle b = {.chain = &leaf, .chain_n = 1};
+    int r = generate_key(&b.key);
+    r = r < 0 ? r : gnutls_x509_crt_init(&leaf);
+    r = r < 0 ? r : sign_self(leaf, b.key, now_s);
+    if (r >= 0)
+        encode_bundle(ret, &b, /* leaf= */ 0, mem);
+    else
+        pem_fail(ret, ACME_OUTCOME_FAILED, mem, "cannot create a certificate: %s",
+                 gnutls_strerror(r));
+    gnutls_x509_crt_deinit(leaf);
+    gnutls_x509_privkey_deinit(b.key);
 }

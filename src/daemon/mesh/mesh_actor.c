@@ -8,6 +8,7 @@
 #include "core/mesh/refusals.h"
 #include "core/mesh/reloads.h"
 #include "core/mesh/steering.h"
+#include "daemon/acme/pem.h"
 #include "daemon/actor_message.h"
 #include "daemon/mesh/access_logs.h"
 #include "daemon/mesh/flow_poller.h"
@@ -461,6 +462,21 @@ static void apply_ingress(struct mesh_actor *a, const struct effect_ingress *e)
         a->mesh.needs_reload = true;
 }
 
+static void apply_certificates(struct mesh_actor *a, const struct effect_certificates *e)
+{
+    if (e->self_signed_n > 0 && a->mesh.https.self_signed.len == 0) {
+        struct acme_result made = {0};
+        struct arena mem = {0};
+        pem_new_self_signed(&made, clock_wall_us() / KITH_SEC, &mem);
+        if (made.error.len > 0)
+            log_line(LOG_ERROR_, "mesh: " BYTES_FMT, BYTES_ARG(made.error));
+        buf_append(&a->mesh.https.self_signed, made.pem.data, made.pem.len);
+        arena_deinit(&mem);
+    }
+    if (haproxy_https_update(&a->mesh.https, e))
+        a->mesh.needs_reload = true;
+}
+
 static void apply_trust(struct mesh_actor *a, const struct effect_mesh_trust *e)
 {
     mesh_apply_trust(&a->mesh, e);
@@ -497,8 +513,7 @@ static void apply_effect(struct mesh_actor *a, const struct effect *e)
         a->mesh.needs_reload =
             mesh_relay_update(&a->mesh.relay, &e->mesh_relay) || a->mesh.needs_reload;
     else if (e->kind == EFFECT_CERTIFICATES)
-        a->mesh.needs_reload =
-            haproxy_https_update(&a->mesh.https, &e->certificates) || a->mesh.needs_reload;
+        apply_certificates(a, &e->certificates);
     else if (e->kind == EFFECT_SILENT_HOST)
         abort_connections(a, &e->silent_host);
     else if (e->kind == EFFECT_INGRESS)

@@ -14,7 +14,7 @@ static uint32_t code_unit_at(struct bytes text, size_t at)
     return (uint32_t)text.data[at + !big_endian] << 8 | text.data[at + big_endian];
 }
 
-static void put_utf8(struct buf *out, uint32_t code)
+void encoding_put_utf8(struct buf *out, uint32_t code)
 {
     static const uint8_t leads[] = {0, 0xc0, 0xe0, 0xf0};
     unsigned more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < PLANE_ONE ? 2 : 3;
@@ -38,7 +38,7 @@ static bool convert_utf16(struct buf *out, struct bytes text)
         } else if ((code & ~PAYLOAD) == HIGH || (code & ~PAYLOAD) == LOW) {
             return false;
         }
-        put_utf8(out, code);
+        encoding_put_utf8(out, code);
     }
     return true;
 }

@@ -76,6 +76,7 @@ static const struct column ingress_items[] = {
     {.name = "http_port", .title = "HTTP PORT", .field = "http_port"},
     {.name = "https_port", .title = "HTTPS PORT", .field = "https_port"},
     {.name = "trusted_proxies", .title = "TRUSTED PROXIES", .field = "trusted_proxies"},
+    {.name = "proxy_protocol", .title = "PROXY PROTOCOL", .field = "proxy_protocol"},
     {.name = "problems", .title = "PROBLEMS", .field = "problems"},
 };
 COLUMNS(ingress, ingress_info);
@@ -122,3 +123,9 @@ static const struct column https_items[] = {
     {.name = "zones", .title = "DNS ZONES", .field = "zones"},
 };
 COLUMNS(https, https_info);
+
+static const struct column certificate_imported_items[] = {
+    {.name = "imported", .title = "IMPORTED", .field = "imported"},
+    {.name = "kept", .title = "KEPT", .field = "kept"},
+};
+COLUMNS(certificate_imported, certificate_imported);

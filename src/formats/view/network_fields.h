@@ -4,6 +4,6 @@
 #include "formats/view/column.h"
 
 extern const struct columns port_columns, firewall_columns, ingress_columns, ingress_dns_columns,
-    certificate_columns, https_columns;
+    certificate_columns, certificate_imported_columns, https_columns;
 
 #endif

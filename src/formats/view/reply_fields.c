@@ -428,6 +428,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_INGRESS_INFO, .columns = &ingress_columns},
     {.kind = WIRE_INGRESS_DNS, .columns = &ingress_dns_columns},
     {.kind = WIRE_CERTIFICATE_LIST, .list_field = "certificates", .columns = &certificate_columns},
+    {.kind = WIRE_CERTIFICATE_IMPORTED, .columns = &certificate_imported_columns},
     {.kind = WIRE_HTTPS_INFO, .columns = &https_columns},
     {.kind = WIRE_TELEMETRY_INFO, .columns = &telemetry_columns},
     {.kind = WIRE_AUDIT_SETTINGS, .columns = &audit_settings_columns},

@@ -168,6 +168,9 @@ static void require_for_route(struct needs *n, const struct service *s, struct i
     if (ingress_claims_find_own(c, s, route))
         return;
     n->cause.reason = arena_printf(&n->mem, "the ingress name " BYTES_FMT, BYTES_ARG(route.name));
+    if (ingress_name_is_any(
+            route.name)) /* it gets the requests for every name that a team gives up */
+        NEED_ALL(RUN, CLUSTER);
     if (owner)
         needs_add_owner(n, OBJECT_KIND_SERVICE, owner->service->row.name);
     /* A wildcard's certificate is valid for the names that it covers, and it would receive their requests once their

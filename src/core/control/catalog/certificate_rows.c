@@ -126,6 +126,8 @@ static bool has_private_tld(struct bytes name)
 
 static const char *why_not_issued(struct bytes name, const struct https_settings *s)
 {
+    if (ingress_name_is_any(name))
+        return "no CA issues for all names: list the names that need HTTPS, or use your own certificate";
     if (is_ip_address(name))
         return "Kith orders no certificate for an IP address: use a DNS name, or your own certificate";
     if (!ingress_name_parent(name).len)

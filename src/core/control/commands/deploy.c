@@ -24,6 +24,7 @@
 #include "core/pki/sealed.h"
 #include "core/wire/image_reference.h"
 #include "core/wire/image_volumes.h"
+#include "core/wire/ingress_names.h"
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 
@@ -336,6 +337,16 @@ static void choose_confinement(const struct prepare_args *p, struct service_spec
     next->no_apparmor &= next->hardened || next->hardened_default;
 }
 
+/* A site that was served by an earlier release may have clients that close their side after the request. */
+static void choose_client_close(const struct catalog *c, struct mesh_spec *next,
+                                const struct service_spec *current)
+{
+    next->aborts_by_default = ingress_routes_count(next) &&
+                              (current && current->mesh.kind != MESH_KIND_NONE
+                                   ? current->mesh.aborts_by_default
+                                   : members_feature_level(c->members) >= FEATURE_MOVING_IN);
+}
+
 static bool prepare_service(const struct prepare_args *p, struct service_spec *spec,
                             const struct bundle *bundle)
 {
@@ -352,6 +363,7 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
         return false;
     }
     choose_confinement(p, spec, current);
+    choose_client_close(&p->c->catalog, &spec->mesh, current);
     pushed_tags_pin(p->t->state, spec, p->mem);
     if (current)
         keep_digest(&spec->container, &current->container, p->mem);

@@ -10,6 +10,7 @@
 #include "core/control/services/schedule.h"
 #include "core/wire/config_rules.h"
 #include "core/wire/container_rules.h"
+#include "core/wire/ingress_names.h"
 #include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
 #include "lib/base/variables.h"
@@ -401,6 +402,7 @@ bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, 
          FEATURE_DOCKER, "do not support pre_stop"},
         {config_rules_is_new_route(&spec->mesh), FEATURE_INGRESS,
          "do not route this ingress path or wildcard"},
+        {ingress_names_have_any(&spec->mesh), FEATURE_MOVING_IN, "have no route for all names"},
         {spec->mesh.kind == MESH_KIND_NONE && config_rules_wakes_by_port(spec), FEATURE_PORT_LOADS,
          "do not start a service for a client of its published port"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,

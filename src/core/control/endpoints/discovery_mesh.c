@@ -79,7 +79,8 @@ static bool is_premature(const struct catalog *c, const struct service *s, uint3
         bytes_str(arena_printf(mem, "*." BYTES_FMT, BYTES_ARG(ingress_name_parent(name))));
 
     return service_is_held(s) || has_other_claimant(c, s, name) ||
-           has_other_claimant(c, s, wildcard);
+           has_other_claimant(c, s, wildcard) ||
+           has_other_claimant(c, s, bytes_str(INGRESS_ANY_NAME));
 }
 
 /* Removes those ingress names, and the ones for which another service has the winning claim. */

@@ -211,6 +211,8 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
         .https_port = s.https_port,
         .trusted_proxies = s.trusted_proxies,
         .trusted_proxies_n = s.trusted_proxies_n,
+        .proxy_protocol = s.proxy_protocol,
+        .proxy_protocol_n = s.proxy_protocol_n,
         .healthy = !cut_off && is_healthy(ep, c),
     };
 

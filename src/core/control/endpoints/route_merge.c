@@ -68,6 +68,7 @@ static struct route_spec request_rules(struct route_spec r)
     r.match = PATH_MATCH_SUBTREE;
     r.https_status = r.response_headers_n = 0;
     r.compress = false;
+    r.cors = (struct route_cors){0};
     return r;
 }
 
@@ -104,7 +105,7 @@ static struct entry add_protection(struct entry e, const struct entry *from)
 
 static bool names_overlap(struct bytes a, struct bytes b)
 {
-    return ingress_name_equal(a, b) ||
+    return ingress_name_equal(a, b) || ingress_name_is_any(a) || ingress_name_is_any(b) ||
            ((ingress_name_is_wildcard(a) || ingress_name_is_wildcard(b)) &&
             ingress_name_equal(ingress_name_parent(a), ingress_name_parent(b)));
 }
@@ -124,7 +125,8 @@ static bool has_bypass(struct entries all)
 static bool have_same_backend(const struct mesh_spec *a, const struct mesh_spec *b)
 {
     return b->kind == MESH_KIND_NONE ||
-           (a->kind == b->kind && a->http2 == b->http2 && (a->require_tls || !b->require_tls) &&
+           (a->kind == b->kind && a->http2 == b->http2 && a->https == b->https &&
+            (a->require_tls || !b->require_tls) &&
             (!b->allow_n || lists_equal(a->allow, a->allow_n, b->allow, b->allow_n)));
 }
 

@@ -50,6 +50,7 @@ void https_on_result(struct https *h, struct context *c, struct turn *t,
     struct certificates all = certificates_list(&c->catalog, t->state, &mem);
 
     acme_orders_on_result(&h->orders, c, t, &all, result);
+    certificate_import_on_result(&h->import, c, t, &all, result);
     arena_deinit(&mem);
     dns_settings_on_result(h, c, t, result);
     schedule_now(h, c, t);

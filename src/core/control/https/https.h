@@ -5,6 +5,7 @@
  * one of their timers expires, and every HTTPS_POLL. In a cluster without certificates it has no timer and no memory.
  */
 #include "core/control/https/acme_orders.h"
+#include "core/control/https/certificate_import.h"
 #include "core/control/https/served_certs.h"
 
 #define HTTPS_POLL (1 * KITH_MIN) /* the wall clock may have been set */
@@ -12,6 +13,7 @@
 struct https { /* valid when zeroed */
     struct acme_orders orders;
     struct served_certs served;
+    struct certificate_import import;
     struct dns_settings_test *dns_test; /* NULL unless a DNS provider is being tested */
     bool has_certificates, ingress_listens;
     kith_time deadline_us;

@@ -1,7 +1,9 @@
 #include "core/control/https/served_certs.h"
 
+#include "core/control/endpoints/ingress.h"
 #include "core/control/https/certificate_store.h"
 #include "core/state/hash.h"
+#include "core/wire/ingress_names.h"
 #include "lib/base/mem.h"
 
 #include <stdlib.h>
@@ -33,6 +35,29 @@ static bool decrypt_if_unsent(struct bytes *pem, const struct served_certs *s,
     return true;
 }
 
+/* A CDN that forces HTTPS needs a handshake before it can pass the challenge on. Without a proxy in front, a browser
+ * would show a warning where it now falls back to HTTP. Returns a hash of the names. */
+static uint64_t list_self_signed(struct effect_certificates *e, const struct turn *t,
+                                 const struct certificates *all, uint32_t n, struct arena *mem)
+{
+    bool has_proxy = ingress_stored_settings(t->state, mem).trusted_proxies_n > 0;
+    struct bytes *names = arena_array(mem, n, sizeof(*names));
+    uint64_t hash = 0;
+
+    e->self_signed = names;
+    for (const struct site_certificate *cert = all->items; cert < all->items + n; cert++) {
+        bool is_wanted = ingress_name_is_any(cert->name) ? all->settings.account != 0
+                                                         : has_proxy && certificate_uses_acme(cert);
+
+        if (!is_wanted || certificate_is_served(cert, t->wall_us / KITH_MS) ||
+            e->self_signed_n == EFFECT_CERTIFICATES_SELF_SIGNED_MAX_ITEMS)
+            continue;
+        names[e->self_signed_n++] = cert->name;
+        hash += hash64(cert->name);
+    }
+    return hash;
+}
+
 void served_certs_update(struct served_certs *s, const struct context *c, struct turn *t,
                          const struct certificates *all, bool listens)
 {
@@ -43,7 +68,8 @@ void served_certs_update(struct served_certs *s, const struct context *c, struct
     struct effect_certificates e = {.certificates = served,
                                     .challenges = challenges,
                                     .thumbprint = all->account.row.thumbprint};
-    struct served_certs next = {.sent = mem_alloc((n + 1) * sizeof(*next.sent))};
+    struct served_certs next = {.sent = mem_alloc((n + 1) * sizeof(*next.sent)),
+                                .hash = list_self_signed(&e, t, all, n, &mem)};
 
     for (const struct site_certificate *cert = all->items; cert < all->items + n; cert++) {
         if (cert->source == CERTIFICATE_HTTP &&

@@ -595,7 +595,7 @@ static uint16_t mesh_port(const struct service_spec *spec)
 }
 
 /* Redirects the mesh port of each reachable service address to HAProxy once it listens, or always if the service has
- * an allow list. */
+ * an allow list. HAProxy expects plain HTTP, so callers of an HTTPS port bypass it. */
 static void redirect_mesh_services(struct builder *b, const struct container *c)
 {
     for (uint32_t k = 0; k < b->planner->services->count; k++) {
@@ -606,7 +606,8 @@ static void redirect_mesh_services(struct builder *b, const struct container *c)
             continue;
         b->planner->uses_mesh = true;
         if (s->spec->mesh.allow_n ||
-            mesh_address_is_ready(b->planner->context->mesh_addrs, s->spec->name))
+            (!s->spec->mesh.https &&
+             mesh_address_is_ready(b->planner->context->mesh_addrs, s->spec->name)))
             add_redirect(b, c, s->spec, s->address, mesh_port(s->spec));
     }
 }

@@ -313,6 +313,9 @@ static void dispatch_request(struct call *call, uint32_t kind, const void *reque
         handle_disable(call);
     else if (kind == WIRE_PUT_HTTPS_DNS)
         put_dns(call, request);
+    else if (kind == WIRE_IMPORT_CERTIFICATE)
+        certificate_import_start(&call->https->import, call->t, call->in, &call->certs,
+                                 ((const struct import_certificate *)request)->pem);
     else
         handle_retry(call, request);
 }

@@ -45,6 +45,8 @@ static struct ingress_info describe_ingress(const struct context *c, const struc
                                 .https_port = s.https_port,
                                 .trusted_proxies = s.trusted_proxies,
                                 .trusted_proxies_n = s.trusted_proxies_n,
+                                .proxy_protocol = s.proxy_protocol,
+                                .proxy_protocol_n = s.proxy_protocol_n,
                                 .selected = selected,
                                 .problems = problems};
     struct host_subnets hosts = ingress_wants_configured_ports(c, state)
@@ -127,12 +129,29 @@ static const char *check_selector(const struct context *c, struct bytes text, bo
                         BYTES_ARG(text));
 }
 
+/* Replaces the list, unless none is given. Returns an error message, or NULL. */
+static const char *merge_ranges(const struct bytes **list, uint32_t *list_n,
+                                const struct bytes *given, uint32_t given_n, struct arena *mem)
+{
+    if (!given_n)
+        return NULL;
+    *list = given;
+    *list_n = given_n == 1 && bytes_equal_str(given[0], INGRESS_NONE) ? 0 : given_n;
+    for (uint32_t i = 0; i < *list_n; i++) {
+        if (!ipaddr_is_range(given[i]))
+            return arena_printf(mem,
+                                "the proxy \"" BYTES_FMT
+                                "\" is not an IP address or a range such as 10.0.0.0/8",
+                                BYTES_ARG(given[i]));
+    }
+    return NULL;
+}
+
 /* Applies the request to *s. Returns an error message, or NULL. */
 static const char *merge_settings(struct ingress_settings *s, const struct put_ingress *r,
                                   const struct context *c, const struct ingress_settings *effective,
                                   struct arena *mem)
 {
-    bool clears = r->trusted_proxies_n == 1 && bytes_equal_str(r->trusted_proxies[0], INGRESS_NONE);
     const char *why = NULL;
 
     if (members_feature_level(c->catalog.members) < FEATURE_INGRESS)
@@ -142,20 +161,18 @@ static const char *merge_settings(struct ingress_settings *s, const struct put_i
         return "HTTP and HTTPS need different ports";
     for (uint32_t i = 0; i < r->hosts_n && !why; i++)
         why = check_selector(c, r->hosts[i], r->hosts_n == 1, mem);
-    for (uint32_t i = 0; i < r->trusted_proxies_n && !clears && !why; i++) {
-        if (!ipaddr_is_range(r->trusted_proxies[i]))
-            why = arena_printf(mem,
-                               "the proxy \"" BYTES_FMT
-                               "\" is not an IP address or a range such as 10.0.0.0/8",
-                               BYTES_ARG(r->trusted_proxies[i]));
-    }
+    if (!why)
+        why = merge_ranges(&s->trusted_proxies, &s->trusted_proxies_n, r->trusted_proxies,
+                           r->trusted_proxies_n, mem);
+    if (!why)
+        why = merge_ranges(&s->proxy_protocol, &s->proxy_protocol_n, r->proxy_protocol,
+                           r->proxy_protocol_n, mem);
+    if (!why && r->proxy_protocol_n && s->proxy_protocol_n &&
+        members_feature_level(c->catalog.members) < FEATURE_MOVING_IN)
+        why = "some hosts run a version without the PROXY protocol: upgrade them first";
     if (r->hosts_n) {
         s->hosts = r->hosts;
         s->hosts_n = r->hosts_n;
-    }
-    if (r->trusted_proxies_n) {
-        s->trusted_proxies = r->trusted_proxies;
-        s->trusted_proxies_n = clears ? 0 : r->trusted_proxies_n;
     }
     s->http_port = r->http_port ? r->http_port : s->http_port;
     s->https_port = r->https_port ? r->https_port : s->https_port;

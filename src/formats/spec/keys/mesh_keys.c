@@ -18,14 +18,15 @@ static const struct {
 static void read_kind(struct mesh_spec *m, struct bytes text)
 {
     m->http2 = bytes_equal_str(text, "http2") || bytes_equal_str(text, "grpc");
-    m->kind = bytes_equal_str(text, "http") || m->http2 ? MESH_KIND_HTTP
-              : bytes_equal_str(text, "tcp")            ? MESH_KIND_TCP
-                                                        : MESH_KIND_NONE;
+    m->https = bytes_equal_str(text, "https");
+    m->kind = bytes_equal_str(text, "http") || m->http2 || m->https ? MESH_KIND_HTTP
+              : bytes_equal_str(text, "tcp")                        ? MESH_KIND_TCP
+                                                                    : MESH_KIND_NONE;
 }
 
 static const char *kind_name(const struct mesh_spec *m)
 {
-    return m->kind == MESH_KIND_TCP ? "tcp" : m->http2 ? "http2" : "http";
+    return m->kind == MESH_KIND_TCP ? "tcp" : m->http2 ? "http2" : m->https ? "https" : "http";
 }
 
 void mesh_read(struct schema_context *c, const struct schema_key *key, const struct yaml_node *node,
@@ -41,9 +42,10 @@ void mesh_read(struct schema_context *c, const struct schema_key *key, const str
         m->port = port->text;
     }
     if (m->kind == MESH_KIND_NONE)
-        schema_refuse(c, key, node->at,
-                      "must be http, http2, grpc or tcp, or {http: PORT} with the name of one of "
-                      "the service's ports");
+        schema_refuse(
+            c, key, node->at,
+            "must be http, https, http2, grpc or tcp, or {http: PORT} with the name of one of "
+            "the service's ports");
 }
 
 static bool read_hash_key(struct mesh_spec *m, const struct yaml_node *by)
@@ -76,6 +78,44 @@ void mesh_read_balance(struct schema_context *c, const struct schema_key *key,
                       "must be adaptive, round-robin, weighted, least-connections, response-time, "
                       "hash, {header: NAME} or {cookie: NAME}");
 }
+
+static const struct schema_choice same_sites[] = {
+    {"lax", COOKIE_SAME_SITE_LAX, false},
+    {"strict", COOKIE_SAME_SITE_STRICT, false},
+    {"none", COOKIE_SAME_SITE_NONE, false},
+    {0},
+};
+
+static const struct schema_key sticky_keys[] = {
+    {"cookie", "cookie: replica", SCHEMA_TEXT, .offset = offsetof(struct mesh_sticky, cookie),
+     .min = 1, .max = MESH_STICKY_COOKIE_MAX},
+    {"secure", "secure: true", SCHEMA_BOOL, .offset = offsetof(struct mesh_sticky, secure)},
+    {"same_site", "same_site: lax", SCHEMA_CHOICE,
+     .offset = offsetof(struct mesh_sticky, same_site), .choices = same_sites},
+    {"max_age", "max_age: 8h", SCHEMA_DURATION_MS,
+     .offset = offsetof(struct mesh_sticky, max_age_ms), .min = 1000, .max = UINT32_MAX},
+};
+const struct schema mesh_sticky_schema = {"sticky", "sticky.", sticky_keys,
+                                          SCHEMA_COUNT(sticky_keys)};
+
+void mesh_read_sticky(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field)
+{
+    struct mesh_sticky *sticky = &((struct service_spec *)field)->mesh.sticky;
+
+    sticky->enabled = node->kind == YAML_MAP;
+    if (sticky->enabled)
+        schema_read(c, &mesh_sticky_schema, node, sticky);
+    else
+        schema_read_value(c, &(struct schema_key){key->name, key->example, .type = SCHEMA_BOOL},
+                          node, &sticky->enabled);
+}
+
+const struct schema_choice mesh_client_closes[] = {
+    {"abort", CLIENT_CLOSE_ABORT, false},
+    {"finish", CLIENT_CLOSE_FINISH, false},
+    {0},
+};
 
 #define ALL_PPM 1000000u
 
@@ -196,9 +236,9 @@ static void check_port(struct schema_context *c, struct service_spec *spec,
 void mesh_check(struct schema_context *c, struct service_spec *spec,
                 const struct yaml_node *document)
 {
-    static const char *const mesh_only_keys[] = {"balance", "fallback",   "traffic",
-                                                 "allow",   "shed_load",  "answer_timeout",
-                                                 "promote", "require_tls"};
+    static const char *const mesh_only_keys[] = {
+        "balance",        "fallback", "traffic",     "allow",  "shed_load",
+        "answer_timeout", "promote",  "require_tls", "sticky", "client_close"};
     const struct yaml_node *mesh = yaml_get(document, "mesh"),
                            *balance = yaml_get(document, "balance"),
                            *allow = yaml_get(document, "allow"),
@@ -272,6 +312,22 @@ static void write_traffic(struct buf *out, const struct mesh_spec *m)
         buf_printf(out, "promote: %ums\n", (unsigned)m->promote_ms);
 }
 
+static void write_sticky(struct buf *out, const struct mesh_sticky *sticky)
+{
+    if (!sticky->enabled)
+        return;
+    buf_printf(out, "sticky: {secure: %s", sticky->secure ? "true" : "false");
+    if (sticky->cookie.len) {
+        buf_str(out, ", cookie: ");
+        yaml_write(out, sticky->cookie);
+    }
+    if (sticky->same_site)
+        buf_printf(out, ", same_site: %s", cookie_same_site_name(sticky->same_site));
+    if (sticky->max_age_ms)
+        buf_printf(out, ", max_age: %ums", (unsigned)sticky->max_age_ms);
+    buf_str(out, "}\n");
+}
+
 void mesh_write(struct buf *out, const struct mesh_spec *m)
 {
     if (m->kind == MESH_KIND_NONE)
@@ -291,6 +347,9 @@ void mesh_write(struct buf *out, const struct mesh_spec *m)
         buf_str(out, "require_tls: true\n");
     if (m->response_timeout_ms)
         buf_printf(out, "answer_timeout: %ums\n", (unsigned)m->response_timeout_ms);
+    if (m->client_close)
+        buf_printf(out, "client_close: %s\n", client_close_name(m->client_close));
+    write_sticky(out, &m->sticky);
     routes_write(out, m);
     if (m->header.len)
         buf_printf(out, "balance: {header: \"" BYTES_FMT "\"}\n", BYTES_ARG(m->header));

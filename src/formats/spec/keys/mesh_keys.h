@@ -3,9 +3,11 @@
 /*
  * The keys of a service document that configure how it is reached through the mesh:
  *
- *     mesh: http                     or http2, grpc, tcp; {http: PORTNAME} if it has several ports
+ *     mesh: http                     or https, http2, grpc, tcp; {http: PORTNAME} if it has several ports
  *     balance: adaptive              or round-robin, weighted, least-connections, response-time, hash (by the client's
  *                                    address), {header: NAME}, {cookie: NAME}
+ *     sticky: true                   or {cookie: NAME, ...}: the proxy's cookie keeps a client with its instance
+ *     client_close: abort            or finish: what happens to a request whose client has closed its connection
  *     fallback: NAME                 another service, which responds while this one has no available endpoint; or
  *                                    {status: 503, text: "back soon", type: text/plain}
  *     allow: [web, admin]            the allowed callers; default: all
@@ -25,7 +27,8 @@ void mesh_read(struct schema_context *c, const struct schema_key *key, const str
                void *field);
 void mesh_read_balance(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field);
-
+void mesh_read_sticky(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field);
 void mesh_read_fallback(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node, void *field);
 void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
@@ -38,6 +41,7 @@ void mesh_check(struct schema_context *c, struct service_spec *spec,
 /* Writes these keys in service file syntax. */
 void mesh_write(struct buf *out, const struct mesh_spec *m);
 
-extern const struct schema mesh_fallback_schema;
+extern const struct schema mesh_fallback_schema, mesh_sticky_schema;
+extern const struct schema_choice mesh_client_closes[];
 
 #endif

@@ -35,10 +35,10 @@ static void read_names(struct schema_context *c, const struct schema_key *key,
     const struct yaml_node *item = list ? node->items : node;
 
     for (uint32_t i = 0; i < count; i++, item = item->next) {
-        if (item->kind != YAML_TEXT || !config_rules_is_host(item->text)) {
+        if (item->kind != YAML_TEXT || !config_rules_is_route_host(item->text)) {
             schema_refuse(c, key, item->at,
                           "must be a host name without scheme, port or path, a wildcard such as "
-                          "\"*.shop.example\", or a list of these");
+                          "\"*.shop.example\", \"*\", or a list of these");
             return;
         }
         names[i].host = item->text;
@@ -103,10 +103,9 @@ static void read_prefixes(struct schema_context *c, const struct schema_key *key
     schema_read_value(c, &texts, node->kind == YAML_TEXT ? &list : node, field);
 }
 
-static void read_redirect_to(struct schema_context *c, const struct schema_key *key,
-                             const struct yaml_node *node, void *field)
+static void read_redirect(struct schema_context *c, const struct schema_key *key,
+                          const struct yaml_node *node, struct route_redirect *r)
 {
-    struct route_redirect *r = field;
     bool map = node->kind == YAML_MAP;
 
     read_short_or_map(c, key, node, r);
@@ -114,6 +113,28 @@ static void read_redirect_to(struct schema_context *c, const struct schema_key *
         schema_refuse(c, key, node->at, "needs either url, or regex and replacement");
     if (!map || !yaml_get(node, "keep_path"))
         r->keep_path = !r->regex.len && !route_url_split(r->url).path.len;
+}
+
+/* A redirect, or a list of them. */
+static void read_redirect_to(struct schema_context *c, const struct schema_key *key,
+                             const struct yaml_node *node, void *field)
+{
+    struct route_spec *r = field;
+
+    if (node->kind == YAML_LIST &&
+        (!node->count || node->count > 1 + ROUTE_SPEC_EARLIER_REDIRECTS_MAX_ITEMS)) {
+        schema_refuse(c, key, node->at, "must list 1 to %u redirects",
+                      1u + ROUTE_SPEC_EARLIER_REDIRECTS_MAX_ITEMS);
+        return;
+    }
+    if (node->kind == YAML_LIST) {
+        struct route_redirect *earlier = arena_array(c->mem, node->count, sizeof(*earlier));
+
+        for (node = node->items; node->next; node = node->next)
+            read_redirect(c, key, node, &earlier[r->earlier_redirects_n++]);
+        r->earlier_redirects = earlier;
+    }
+    read_redirect(c, key, node, &r->redirect_to);
 }
 
 /* The translation of a Compose file has replaced the key by now. */
@@ -168,8 +189,28 @@ static const struct schema_key forward_keys[] = {
     {"copy_headers", "copy_headers: [Remote-User]", SCHEMA_TEXTS,
      LIST(route_forward_auth, copy_headers), .max = ROUTE_FORWARD_AUTH_COPY_HEADERS_MAX,
      .max_items = ROUTE_FORWARD_AUTH_COPY_HEADERS_MAX_ITEMS},
+    {"copy_cookies", "copy_cookies: [_oauth2_proxy]", SCHEMA_TEXTS,
+     LIST(route_forward_auth, copy_cookies), .max = ROUTE_FORWARD_AUTH_COPY_COOKIES_MAX,
+     .max_items = ROUTE_FORWARD_AUTH_COPY_COOKIES_MAX_ITEMS},
 };
 static const struct schema forward_schema = SUBSCHEMA("forward_auth", forward_keys);
+
+static const struct schema_key cors_keys[] = {
+    {"origins", "origins: [\"https://shop.example\"]", SCHEMA_TEXTS, LIST(route_cors, origins),
+     .max = ROUTE_CORS_ORIGINS_MAX, .max_items = ROUTE_CORS_ORIGINS_MAX_ITEMS},
+    {"origin_regex", "origin_regex: \"^https://[a-z]+[.]shop[.]example$\"", SCHEMA_TEXT,
+     FIELD(route_cors, origin_regex), .min = 1, .max = ROUTE_CORS_ORIGIN_REGEX_MAX},
+    {"methods", "methods: [GET, PUT]", SCHEMA_TEXTS, LIST(route_cors, methods),
+     .max = ROUTE_CORS_METHODS_MAX, .max_items = ROUTE_CORS_METHODS_MAX_ITEMS},
+    {"headers", "headers: [Authorization]", SCHEMA_TEXTS, LIST(route_cors, headers),
+     .max = ROUTE_CORS_HEADERS_MAX, .max_items = ROUTE_CORS_HEADERS_MAX_ITEMS},
+    {"expose_headers", "expose_headers: [ETag]", SCHEMA_TEXTS, LIST(route_cors, expose_headers),
+     .max = ROUTE_CORS_EXPOSE_HEADERS_MAX, .max_items = ROUTE_CORS_EXPOSE_HEADERS_MAX_ITEMS},
+    {"credentials", "credentials: true", SCHEMA_BOOL, FIELD(route_cors, credentials)},
+    {"max_age", "max_age: 10m", SCHEMA_DURATION_MS, FIELD(route_cors, max_age_ms), .min = 1000,
+     .max = UINT32_MAX},
+};
+static const struct schema cors_schema = SUBSCHEMA("cors", cors_keys);
 
 static const struct schema_key rate_keys[] = {
     {"requests", "requests: 100", SCHEMA_U32, FIELD(route_rate_limit, requests), .min = 1,
@@ -207,8 +248,10 @@ static const struct schema_key route_keys[] = {
      .max = ROUTE_SPEC_ALLOW_FROM_MAX, .max_items = ROUTE_SPEC_ALLOW_FROM_MAX_ITEMS},
     {"rate_limit", "rate_limit: 100", SCHEMA_CUSTOM, FIELD(route_spec, rate_limit),
      .read = read_short_or_map, .sub = &rate_schema},
-    {"redirect_to", "redirect_to: www.shop.example", SCHEMA_CUSTOM, FIELD(route_spec, redirect_to),
-     .read = read_redirect_to, .sub = &redirect_schema},
+    {"cors", "cors: [\"https://shop.example\"]", SCHEMA_CUSTOM, FIELD(route_spec, cors),
+     .read = read_short_or_map, .sub = &cors_schema},
+    {"redirect_to", "redirect_to: www.shop.example", SCHEMA_CUSTOM, .read = read_redirect_to,
+     .sub = &redirect_schema},
     {"basic_auth", "basic_auth: staff", SCHEMA_CUSTOM, FIELD(route_spec, basic_auth),
      .read = read_short_or_map, .sub = &basic_schema},
     {"forward_auth", "forward_auth: authelia", SCHEMA_CUSTOM, FIELD(route_spec, forward_auth),

@@ -2,6 +2,7 @@
 #include "formats/spec/keys/route_keys.h"
 
 #include "core/wire/ingress_names.h"
+#include "core/wire/route_rules.h"
 #include "formats/spec/yaml_write.h"
 
 static void write_text(struct buf *out, const char *key, struct bytes text)
@@ -61,21 +62,48 @@ static void write_access(struct buf *out, const struct route_spec *r)
         write_text(out, "path", r->forward_auth.path);
         write_texts(out, "copy_headers", r->forward_auth.copy_headers,
                     r->forward_auth.copy_headers_n);
+        write_texts(out, "copy_cookies", r->forward_auth.copy_cookies,
+                    r->forward_auth.copy_cookies_n);
         buf_byte(out, '}');
     }
 }
 
+static void write_cors(struct buf *out, const struct route_cors *cors)
+{
+    if (!route_has_cors(cors))
+        return;
+    buf_printf(out, ", cors: {credentials: %s", cors->credentials ? "true" : "false");
+    write_texts(out, "origins", cors->origins, cors->origins_n);
+    write_text(out, "origin_regex", cors->origin_regex);
+    write_texts(out, "methods", cors->methods, cors->methods_n);
+    write_texts(out, "headers", cors->headers, cors->headers_n);
+    write_texts(out, "expose_headers", cors->expose_headers, cors->expose_headers_n);
+    write_number(out, "max_age", cors->max_age_ms, "ms");
+    buf_byte(out, '}');
+}
+
+static void write_redirect(struct buf *out, const struct route_redirect *to)
+{
+    buf_str(out, to->regex.len ? "{replacement: " : "{url: ");
+    yaml_write(out, to->url);
+    write_text(out, "regex", to->regex);
+    write_number(out, "status", to->status, "");
+    buf_str(out, to->regex.len   ? "}"
+                 : to->keep_path ? ", keep_path: true}"
+                                 : ", keep_path: false}");
+}
+
 static void write_responses(struct buf *out, const struct route_spec *r)
 {
-    const struct route_redirect *to = &r->redirect_to;
-
-    if (to->url.len) {
-        write_text(out, to->regex.len ? "redirect_to: {replacement" : "redirect_to: {url", to->url);
-        write_text(out, "regex", to->regex);
-        write_number(out, "status", to->status, "");
-        buf_str(out, to->regex.len   ? "}"
-                     : to->keep_path ? ", keep_path: true}"
-                                     : ", keep_path: false}");
+    write_cors(out, &r->cors);
+    if (r->redirect_to.url.len) {
+        buf_str(out, r->earlier_redirects_n ? ", redirect_to: [" : ", redirect_to: ");
+        for (uint32_t i = 0; i < r->earlier_redirects_n; i++) {
+            write_redirect(out, &r->earlier_redirects[i]);
+            buf_str(out, ", ");
+        }
+        write_redirect(out, &r->redirect_to);
+        buf_str(out, r->earlier_redirects_n ? "]" : "");
     }
     if (r->maintenance.enabled || r->maintenance.page.len) {
         buf_printf(out, ", maintenance: {enabled: %s", r->maintenance.enabled ? "true" : "false");

@@ -109,8 +109,10 @@ for key, fields in (("certificate", "route_spec: certificate"), ("basic_auth", "
 refused("route_basic_auth: realm", "realm", "web", ingress={"host": "a.example", "basic_auth": {"secret": "a-password", "realm": "\n"}})
 refused("route_basic_auth: user_header remove_header", "Kith-*", "web",
         ingress={"host": "a.example", "basic_auth": {"secret": "a-password", "user_header": "Kith-Route", "remove_header": True}})
-refused("route_spec: forward_auth; route_forward_auth: service port path copy_headers", "run on service:b-shop", "web",
-        ingress={"host": "a.example", "forward_auth": {"service": "b-shop", "port": "http", "path": "/", "copy_headers": ["Server"]}})
+refused("route_spec: forward_auth; route_forward_auth: service port path copy_headers copy_cookies", "run on service:b-shop", "web",
+        ingress={"host": "a.example", "forward_auth": {"service": "b-shop", "port": "http", "path": "/", "copy_headers": ["Server"],
+                                                       "copy_cookies": ["session"]}})
+refused("mesh_spec: host", "run on cluster", "web", ingress="*")
 refused("route_spec: port", "there is no port", "web", ingress=[{"host": "a.example"}, {"host": "x.a.example", "port": FIXED}])
 refused("mesh_spec: route_secrets", "route_secrets", "web", ingress={"host": "a.example", "route_secrets": {"key": "b-password"}})
 refused("mesh_spec: host", "ingress", "web", ingress={"host": "", "path": "/"})
@@ -151,6 +153,7 @@ refused("stack_member: private_meta", "stack", "cold", stack={"name": "a", "priv
 refused("stack_member: docker_defaults singleton", "stack", "cold", stack={"name": "a", "docker_defaults": True, "singleton": True})
 refused("network_spec: confined", "confined", "hostbox", network={"mode": "host", "confined": False})
 refused("mesh_spec: name_claim path_claim", "name_claim", "web", ingress={"host": "a.example", "name_claim": "0" * 26})
+refused("mesh_spec: aborts_by_default", "aborts_by_default", "web", aborts_by_default=True)
 refused("mesh_share: tag_only", "traffic", "web", traffic={"b-later": {"tag_only": False}})
 refused("published_port: claimed_ms", "claimed_ms", "cold", network={"publish": [{"ports": "8081:80", "claimed_ms": 1}]})
 refused("container_spec: listens; port_map: inside port", "listens", "hostbox", container={"listens": [{"inside": 80, "port": FIXED}]})
@@ -193,6 +196,12 @@ accepted("check_spec: grpc; grpc_check: service tls", "web",
 accepted("service_spec: mesh; mesh_spec: kind port balance header answer_ms", "web",
          mesh={"http": "http"}, balance={"header": "Host"}, answer_timeout=DAY, ingress={"host": "a.example"})
 accepted("mesh_spec: http2 sheds_load require_tls", "empty", mesh="grpc", shed_load=True, require_tls=True)
+accepted("mesh_spec: https client_close sticky; mesh_sticky: enabled cookie secure same_site max_age_ms", "empty", mesh="https",
+         client_close="abort", sticky={"cookie": "kith-b-shop", "secure": True, "same_site": "none", "max_age": DAY})
+accepted("route_spec: cors earlier_redirects; route_cors: origins origin_regex methods headers expose_headers credentials max_age_ms", "empty",
+         ingress={"host": "one.a.example", "redirect_to": [{"regex": "(.*)*'x", "replacement": "%[src]"}, "shop.example"],
+                  "cors": {"origins": ["https://%[env(HOME)]"], "origin_regex": "(.*)*' }", "methods": ["if"], "headers": ["*"],
+                           "expose_headers": ["unless"], "credentials": True, "max_age": DAY}})
 accepted("route_spec: no_redirect https_status allow_from rate_limit redirect_to maintenance rewrite request_headers response_headers"
          " compress; route_rate_limit: requests per_ms burst; route_redirect: url regex keep_path status; route_maintenance: enabled page;"
          "route_rewrite: strip_prefix regex replacement add_prefix; mesh_spec: access_log", "empty", ingress=[

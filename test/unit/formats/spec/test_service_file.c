@@ -355,7 +355,7 @@ static void test_unimplemented_features_are_rejected(void **state)
     refuse(LEAST "export: {}\n", "3:9: export.to is missing; write to: [us]");
     refuse(LEAST "export: {to: us, ports: [http]}\n", "3:9: export.ports: there is no port http");
     refuse(LEAST "mesh: udp\n",
-           "3:7: mesh: must be http, http2, grpc or tcp, or {http: PORT} with the name of "
+           "3:7: mesh: must be http, https, http2, grpc or tcp, or {http: PORT} with the name of "
            "one of the service's ports; write mesh: http, or tcp");
     refuse(LEAST "ports: {a: auto}\nmesh: http\nfallback: a\n",
            "5:11: fallback: must be another service, or a response");
@@ -376,7 +376,7 @@ static void test_unimplemented_features_are_rejected(void **state)
         "4:34: ingress.port: there is no port 82; declare it in ports, or with expose in a Compose file");
     refuse(
         LEAST "ports: {a: auto}\ningress: https://shop.example\n",
-        "4:10: ingress: must be a host name without scheme, port or path, a wildcard such as \"*.shop.example\", or a list of these; write ingress: shop.example");
+        "4:10: ingress: must be a host name without scheme, port or path, a wildcard such as \"*.shop.example\", \"*\", or a list of these; write ingress: shop.example");
     refuse(LEAST "balance: hash\n", "3:10: balance: applies only to services in the "
                                     "mesh; write mesh: http");
     refuse(LEAST "partition: qorum\n", "3:12: partition: \"qorum\" is not a valid value; write "
