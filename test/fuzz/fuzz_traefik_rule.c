@@ -10,7 +10,7 @@ static void check_match(const struct traefik_match *match, struct arena *mem)
 {
     struct traefik_rule again;
 
-    assert(match->path[0] == '/' && !strchr(match->host, '*'));
+    assert(match->path[0] == '/' && (!*match->host || !strchr(match->host + 1, '*')));
     if (strchr(match->path, '`'))
         return;
     const char *error = traefik_rule_parse(

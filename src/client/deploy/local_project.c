@@ -5,15 +5,35 @@
 #include "lib/os/file.h"
 #include "workload/image/image_inspect.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+static int list_directory(const char *path, struct buf *ret)
+{
+    struct dirent **entries;
+    int count = scandir(path, &entries, /* filter= */ NULL, alphasort);
+
+    if (count < 0)
+        return -errno;
+    for (int i = 0; i < count; i++) {
+        if (strcmp(entries[i]->d_name, ".") != 0 && strcmp(entries[i]->d_name, "..") != 0)
+            buf_printf(ret, "%s\n", entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+    return ret->len > COMPOSE_FILE_MAX_BYTES ? -EFBIG : 0;
+}
+
 static int read_local(void *arg, const char *path, struct buf *ret)
 {
+    if (*path && path[strlen(path) - 1] == '/')
+        return list_directory(path, ret);
     int result =
         file_read(ret, strcmp(path, "-") == 0 ? "/dev/stdin" : path, COMPOSE_FILE_MAX_BYTES);
 

@@ -143,22 +143,6 @@ static enum compose_file_type get_file_type(void *arg, const char *path)
                                             : COMPOSE_SPECIAL;
 }
 
-static int read_file(void *arg, const char *path, struct buf *ret)
-{
-    struct sent_project *p = arg;
-
-    if (*path != '/') /* standard input is taken */
-        return -ENOTSUP;
-    if (!p->has_client)
-        return local_project_files.read(NULL, locate_in_archive(p, path), ret);
-    struct bytes content = project_client_ask(&p->input, "read", path, p->c->mem);
-
-    if (!content.data || content.len > COMPOSE_FILE_MAX_BYTES)
-        return content.data ? -EFBIG : -ENOENT;
-    buf_append(ret, content.data, content.len);
-    return 0;
-}
-
 /* Returns the copy in the mirror. */
 static const char *mirror_path(struct sent_project *p, const char *path)
 {
@@ -178,6 +162,28 @@ static const char *mirror_path(struct sent_project *p, const char *path)
     else
         project_client_fetch_file(&p->input, path, scalars_directory_of(mem, copy), mem);
     return copy;
+}
+
+static int read_file(void *arg, const char *path, struct buf *ret)
+{
+    struct sent_project *p = arg;
+
+    if (*path != '/') /* standard input is taken */
+        return -ENOTSUP;
+    if (path[strlen(path) - 1] == '/') {
+        const char *directory = arena_str(p->c->mem, bytes_of(path, strlen(path) - 1));
+
+        return local_project_files.read(
+            NULL, arena_printf(p->c->mem, "%s/", mirror_path(p, directory)), ret);
+    }
+    if (!p->has_client)
+        return local_project_files.read(NULL, locate_in_archive(p, path), ret);
+    struct bytes content = project_client_ask(&p->input, "read", path, p->c->mem);
+
+    if (!content.data || content.len > COMPOSE_FILE_MAX_BYTES)
+        return content.data ? -EFBIG : -ENOENT;
+    buf_append(ret, content.data, content.len);
+    return 0;
 }
 
 static bool describe_file(void *arg, const char *path, struct compose_file_info *ret)

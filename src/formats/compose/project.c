@@ -418,6 +418,32 @@ static struct tree *find_files(struct loader *l, struct compose_project *ret)
     return paths;
 }
 
+/* It is read like an include, but stays apart from the model. */
+static const struct tree *load_proxy_project(struct loader *l, const struct unit *unit,
+                                             const struct tree *setting)
+{
+    const struct compose_files *files = &l->options->files;
+    const char *path = scalars_join_path(l->c->mem, unit->directory, setting->text);
+    const char *found =
+        is_file(files, path) ? path : find_standard_file(files, path, "", l->c->mem);
+    const char *override =
+        found == path ? NULL : find_standard_file(files, path, ".override", l->c->mem);
+    struct tree *include = tree_new(l->c, TREE_MAP, setting->at),
+                *paths = tree_ensure(l->c, include, "path", TREE_LIST);
+    struct tree *model = tree_new(l->c, TREE_MAP, setting->at);
+
+    if (!found) {
+        compose_error(l->c, setting->at, "x-kith.traefik.project: there is no Compose file at %s",
+                      path);
+        return NULL;
+    }
+    tree_append(l->c, paths, tree_scalar(l->c, TREE_TEXT, found, setting->at));
+    if (override)
+        tree_append(l->c, paths, tree_scalar(l->c, TREE_TEXT, override, setting->at));
+    load_include(l, unit, include, /* from= */ NULL, model);
+    return model;
+}
+
 bool compose_load(struct compose_project *ret, struct compose_context *c,
                   const struct compose_options *options)
 {
@@ -447,6 +473,10 @@ bool compose_load(struct compose_project *ret, struct compose_context *c,
 
         load_documents(&l, &unit, files->items[i], &trail, ret->model);
     }
+    const struct tree *proxy_project = tree_find(ret->model, "x-kith.traefik.project");
+
+    if (!c->errors_n && tree_is_scalar(proxy_project))
+        ret->proxy_model = load_proxy_project(&l, &unit, proxy_project);
     if (!c->errors_n)
         normalize_project(c, ret,
                           list_from_option(c, options->profiles,

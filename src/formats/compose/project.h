@@ -28,7 +28,8 @@ struct compose_file_info {
 
 /* The caller's file access. Paths are absolute, except for "-", which is standard input. */
 struct compose_files {
-    /* Appends at most COMPOSE_FILE_MAX_BYTES. Returns 0 or -errno, with -ENODATA for COMPOSE_NOT_STORED. */
+    /* Appends at most COMPOSE_FILE_MAX_BYTES. Returns 0 or -errno, with -ENODATA for COMPOSE_NOT_STORED. For a path
+     * that ends with a slash, it appends the names in that directory, in order and one per line. */
     int (*read)(void *arg, const char *path, struct buf *ret);
     enum compose_file_type (*type)(void *arg, const char *path);
     void *arg;
@@ -63,12 +64,13 @@ struct compose_project {
     const char *name;
     bool named; /* false: the name is that of the directory */
     const char *directory;
-    const struct tree *paths;   /* of its Compose files */
-    const struct tree *stored;  /* as in the options */
-    struct tree *model;         /* canonical, with the active services and their resources */
-    struct tree *inactive;      /* the other services, by name */
-    const struct tree *enabled; /* the services of the active profiles, whether named or not */
-    struct tree *notes;         /* for the plan, as in translation.h */
+    const struct tree *paths;       /* of its Compose files */
+    const struct tree *stored;      /* as in the options */
+    struct tree *model;             /* canonical, with the active services and their resources */
+    const struct tree *proxy_model; /* that of x-kith.traefik.project, not normalized; or NULL */
+    struct tree *inactive;          /* the other services, by name */
+    const struct tree *enabled;     /* the services of the active profiles, whether named or not */
+    struct tree *notes;             /* for the plan, as in translation.h */
     struct compose_scope scope;
     struct compose_files files;
 };

@@ -29,6 +29,8 @@ static bool is_valid_key(const struct tree *node)
         return has_only_scalars(node, TREE_LIST);
     if (strcmp(node->key, "labels") == 0)
         return has_only_scalars(node, TREE_MAP);
+    if (strcmp(node->key, "project") == 0)
+        return node->kind == TREE_TEXT;
     if (strcmp(node->key, "ignore_files") == 0)
         return node->kind == TREE_BOOL;
     TREE_EACH (item, node) {
@@ -51,7 +53,7 @@ static void check_setting(struct traefik *t)
     if (wrong)
         compose_error(
             t->c, wrong->key_at,
-            "x-kith.traefik is true, false, or a mapping with `command: [FLAG]`, `labels: {NAME: VALUE}`, `entrypoints: {NAME: http or https}`, `hosts: [NAME]` and `ignore_files: true`");
+            "x-kith.traefik is true, false, or a mapping with `project: PATH`, `command: [FLAG]`, `labels: {NAME: VALUE}`, `entrypoints: {NAME: http or https}`, `hosts: [NAME]` and `ignore_files: true`");
 }
 
 /* ---- labels ---- */
@@ -243,6 +245,17 @@ static void collect_service(struct traefik *t, const struct tree *service)
     }
 }
 
+/* Its services are not deployed, but define middlewares and redirects for all stacks. */
+static void collect_outside_service(struct traefik *t, const struct tree *service)
+{
+    const struct tree *labels = list_labels(t, service);
+
+    if (!is_enabled(t, service, labels))
+        return;
+    collect_groups(t, t->middlewares, "http.middlewares.", labels, "");
+    collect_groups(t, t->outside_routers, "http.routers.", labels, "");
+}
+
 /* ---- the Traefik service ---- */
 
 static void find_proxy(struct traefik *t, const struct tree *services)
@@ -258,6 +271,37 @@ static void find_proxy(struct traefik *t, const struct tree *services)
                           t->proxy->key);
         t->proxy = service;
     }
+}
+
+static void find_outside_proxy(struct traefik *t)
+{
+    const struct tree *setting = tree_get(t->setting, "project");
+
+    if (t->proxy) {
+        compose_error(t->c, setting->key_at,
+                      "x-kith.traefik.project: this stack has a Traefik service of its own, %s",
+                      t->proxy->key);
+        return;
+    }
+    find_proxy(t, tree_get(t->project->proxy_model, "services"));
+    t->is_proxy_outside = true;
+    if (!t->proxy)
+        compose_error(t->c, setting->at,
+                      "x-kith.traefik.project: %s has no service with Traefik's image",
+                      setting->text);
+}
+
+/* With several networks, it is unknown which of them only connects the proxy. */
+static void release_outside_network(struct traefik *t)
+{
+    const struct tree *networks = tree_get(t->proxy, "networks");
+    const struct tree *only = tree_count(networks) == 1 ? networks->items[0] : NULL;
+    const struct tree *declared =
+        tree_get(tree_get(t->project->proxy_model, "networks"), only ? only->key : "default");
+
+    if (declared && tree_count(networks) <= 1)
+        make_network_private(t, tree_get(declared, "name") ? tree_text(declared, "name")
+                                                           : declared->key);
 }
 
 static void remove_proxy(struct traefik *t)
@@ -300,7 +344,10 @@ static void translate_project(struct traefik *t)
     struct tree *item;
 
     collect_labels(t, "", list_labels(t, t->setting));
-    if (t->proxy && !tree_get(t->project->enabled, t->proxy->key))
+    traefik_read_file_provider(t);
+    TREE_EACH (item, tree_get(t->project->proxy_model, "services"))
+        collect_outside_service(t, item);
+    if (t->proxy && !t->is_proxy_outside && !tree_get(t->project->enabled, t->proxy->key))
         collect_service(t, t->proxy);
     TREE_EACH (item, t->project->enabled) {
         collect_service(t, item);
@@ -310,10 +357,14 @@ static void translate_project(struct traefik *t)
         traefik_bind_redirection(t, item);
     TREE_EACH (item, t->routers)
         traefik_bind_router(t, item);
+    TREE_EACH (item, t->outside_routers)
+        traefik_bind_outside_router(t, item);
     traefik_write_routes(t);
     if (network)
         make_network_private(t, network->text);
-    if (t->proxy)
+    if (t->is_proxy_outside)
+        release_outside_network(t);
+    else if (t->proxy)
         remove_proxy(t);
 }
 
@@ -321,8 +372,9 @@ void traefik_rewrite_project(struct compose_context *c, struct compose_project *
 {
     struct traefik t = {
         .c = c, .project = project, .setting = tree_find(project->model, "x-kith.traefik")};
-    struct tree **maps[] = {&t.flags,       &t.entry_points, &t.routers,   &t.services,
-                            &t.middlewares, &t.own_services, &t.behaviours};
+    struct tree **maps[] = {&t.flags,       &t.entry_points, &t.routers,    &t.services,
+                            &t.middlewares, &t.own_services, &t.behaviours, &t.outside_routers,
+                            &t.tls_options, &t.schemes};
     const struct tree *service;
 
     if (!t.setting) {
@@ -342,6 +394,8 @@ void traefik_rewrite_project(struct compose_context *c, struct compose_project *
     find_proxy(&t, project->enabled);
     if (!t.proxy) /* its entry points may protect routes, whatever the profile */
         find_proxy(&t, project->inactive);
+    if (project->proxy_model)
+        find_outside_proxy(&t);
     if (!c->errors_n)
         traefik_read_static(&t);
     if (!c->errors_n)

@@ -5,7 +5,8 @@
  * `x-kith.ingress`, and the Traefik service is removed. The routes are then validated like those that a user wrote, and
  * `kith compose config` shows them.
  *
- *     traefik_static.c       the setting, and Traefik's flags, variables or traefik.yml
+ *     traefik_static.c       the setting, and Traefik's flags, variables or configuration file
+ *     traefik_files.c        finds and reads that file, and those of the file provider
  *     traefik.c              collects the labels, and edits the project
  *     traefik_routers.c      a router's rule (traefik_rule.h), entry points and backend
  *     traefik_middlewares.c  its middlewares, as keys of a route

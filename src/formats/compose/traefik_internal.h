@@ -5,7 +5,8 @@
  *
  * An option is a label or a flag, as a scalar node. Its `key_literal` is its full name as written. Its `key` is in
  * lower case, and relative to its group. A group is a map with the options of one router, service, middleware or entry
- * point. The `text` of a group is the Compose service that defines it, or empty.
+ * point. The `text` of a group is the Compose service that defines it, or empty. The name of a group from the file
+ * provider ends with @file, and the `text` of such a service is the Compose service at its URL.
  */
 #include "formats/compose/project.h"
 #include "formats/compose/traefik_rule.h"
@@ -18,6 +19,7 @@ struct traefik_binding {
     const struct tree *cause; /* the option that decides its priority */
     int64_t priority;
     bool https;
+    bool may_be_redirected;   /* by its entry point, whose flags are unknown */
     const char *https_status; /* not NULL: it only redirects to HTTPS */
     struct tree *service;     /* of the project */
     const struct tree *keys;  /* of its route, except those that select requests */
@@ -29,8 +31,13 @@ struct traefik {
     struct compose_project *project;
     const struct tree *setting;
     const struct tree *proxy; /* the Traefik service, or NULL */
+    bool is_proxy_outside;    /* it is in x-kith.traefik.project */
     struct tree *flags;       /* the options of the static configuration */
     struct tree *entry_points, *routers, *services, *middlewares; /* groups by name */
+    struct tree
+        *outside_routers; /* those of x-kith.traefik.project, most of which serve other stacks */
+    struct tree *tls_options;  /* of the file provider */
+    struct tree *schemes;      /* by which the routers reach each Compose service */
     struct tree *own_services; /* for each Compose service, the groups of its Traefik services */
     struct tree *behaviours;   /* a set, which numbers them */
     struct traefik_binding *bindings;
@@ -62,7 +69,7 @@ void traefik_add_to_group(struct traefik *t, struct tree *groups, const char *pa
 struct tree *traefik_read_list(struct traefik *t, const struct tree *option);
 bool traefik_read_bool(struct traefik *t, const struct tree *option, bool otherwise);
 int64_t traefik_read_int(struct traefik *t, const struct tree *option, int64_t otherwise);
-/* Looks up NAME, NAME@docker or NAME@swarm. Only the setting can define a NAME@file. */
+/* Looks up NAME, NAME@docker, NAME@swarm or NAME@file. The setting's labels define a name for all providers. */
 const struct tree *traefik_find_group(struct traefik *t, const struct tree *groups,
                                       const char *reference);
 
@@ -72,6 +79,20 @@ void traefik_refuse(struct traefik *t, const struct tree *option, const char *fo
 void traefik_note(struct traefik *t, const char *service, const char *item, const char *text);
 void traefik_note_no_effect(struct traefik *t, const struct tree *group, const struct tree *option);
 
+/* The Compose service that has this host name, or NULL. */
+const struct tree *traefik_find_service(struct traefik *t, const char *host);
+
+/* ---- traefik_files.c ---- */
+
+/* The local path of a file in the Traefik container. Empty if its mount is not local; NULL if nothing is mounted. */
+const char *traefik_locate_file(struct traefik *t, const char *path);
+/* Reports configuration that cannot be read, unless the setting ignores it. */
+void traefik_refuse_unread(struct traefik *t, const char *name, struct compose_at at);
+/* Replaces `flags` with a static configuration. Returns false if the container has no such file. */
+bool traefik_read_config_file(struct traefik *t, const char *path);
+/* Adds the groups of the file provider. */
+void traefik_read_file_provider(struct traefik *t);
+
 /* ---- the stages ---- */
 
 /* Fills in `flags` and `entry_points`. */
@@ -79,14 +100,15 @@ void traefik_read_static(struct traefik *t);
 /* An option of the Docker or Swarm provider, or NULL. */
 const struct tree *traefik_get_provider_flag(struct traefik *t, const char *name);
 enum traefik_exposure traefik_get_exposure(struct traefik *t, const char *entry_point);
-/* The local path of a file in the Traefik container. Empty if its mount is not local; NULL if nothing is mounted. */
-const char *traefik_locate_file(struct traefik *t, const char *path);
 
 /* `option` lists the middlewares, and may be NULL. */
 void traefik_apply_middlewares(struct traefik *t, struct traefik_chain *chain,
                                const struct tree *option);
 void traefik_bind_redirection(struct traefik *t, const struct tree *entry_point);
 void traefik_bind_router(struct traefik *t, const struct tree *router);
+/* Skips the router unless it leads to this stack, or only redirects to HTTPS. */
+void traefik_bind_outside_router(struct traefik *t, const struct tree *router);
+void traefik_add_binding(struct traefik *t, const struct traefik_binding *b);
 void traefik_write_routes(struct traefik *t);
 
 #endif

@@ -8,6 +8,7 @@
 
 #define CHAIN_MAX   32u
 #define HEADERS_MAX 64u
+#define DAY_S       86400
 
 struct middleware {
     struct traefik *t;
@@ -53,6 +54,15 @@ static void copy_option(struct middleware *m, struct tree *map, const char *key,
 {
     if (option && *option->text)
         tree_set(m->c, map, key, value_of(m, option));
+}
+
+static void copy_list(struct middleware *m, struct tree *map, const char *key,
+                      const struct tree *option)
+{
+    struct tree *list = traefik_read_list(m->t, option);
+
+    if (list->count)
+        tree_set(m->c, map, key, list);
 }
 
 static struct tree *set_key(struct middleware *m, const char *key, struct tree *value)
@@ -139,15 +149,10 @@ static void apply_basic_auth(struct middleware *m)
 static const char *resolve_container(struct middleware *m, const struct tree *address,
                                      const char *host)
 {
-    const struct tree *service;
+    const struct tree *service = traefik_find_service(m->t, host);
 
-    if (tree_get(m->t->project->enabled, host))
-        return host;
-    TREE_EACH (service, m->t->project->enabled) {
-        if (*host &&
-            (tree_is(service, "container_name", host) || tree_is(service, "hostname", host)))
-            return service->key;
-    }
+    if (service)
+        return service->key;
     if (!*host || strpbrk(host, ".[@"))
         traefik_refuse(m->t, address,
                        "write http://SERVICE:PORT/PATH, with a service of the cluster");
@@ -160,8 +165,7 @@ static const char *resolve_container(struct middleware *m, const struct tree *ad
 static void apply_forward_auth(struct middleware *m)
 {
     const struct tree *address = require_option(m, "address"), *header;
-    struct tree *auth = set_map(m, "forward_auth"),
-                *copied = traefik_read_list(m->t, take_option(m, "authresponseheaders"));
+    struct tree *auth = set_map(m, "forward_auth");
     const char *rest = traefik_skip_prefix(address->text, "http://");
     size_t len = rest ? strcspn(rest, "/?") : 0;
     char *port = arena_str(m->c->mem, bytes_of(rest ? rest : "", len));
@@ -172,8 +176,8 @@ static void apply_forward_auth(struct middleware *m)
     if (rest && rest[len])
         tree_put(m->c, auth, "path", TREE_TEXT,
                  arena_printf(m->c->mem, "%s%s", rest[len] == '?' ? "/" : "", rest + len));
-    if (copied->count)
-        tree_set(m->c, auth, "copy_headers", copied);
+    copy_list(m, auth, "copy_headers", take_option(m, "authresponseheaders"));
+    copy_list(m, auth, "copy_cookies", take_option(m, "addauthcookiestoresponse"));
     TREE_EACH (header, tree_get(m->chain->keys, "request_headers")) {
         if (strcasecmp(header->key, "X-Forwarded-Proto") != 0)
             traefik_refuse(m->t, address,
@@ -197,9 +201,9 @@ static void apply_redirect_scheme(struct middleware *m)
         m->chain->https_status = status;
 }
 
-static struct tree *set_substitution(struct middleware *m, const char *key)
+static struct tree *read_substitution(struct middleware *m)
 {
-    struct tree *map = set_map(m, key);
+    struct tree *map = tree_new(m->c, TREE_MAP, m->first->at);
 
     copy_option(m, map, "regex", require_option(m, "regex"));
     copy_option(m, map, "replacement", require_option(m, "replacement"));
@@ -213,7 +217,20 @@ static void apply_redirect_regex(struct middleware *m)
     if (tree_get(m->chain->keys, "basic_auth") || tree_get(m->chain->keys, "forward_auth"))
         traefik_note(m->t, m->group->text, m->group->key,
                      "Kith sends this redirect before it authenticates the client");
-    tree_put(m->c, set_substitution(m, "redirect_to"), "status", TREE_INT, status);
+    struct tree *redirect = read_substitution(m),
+                *earlier = tree_get(m->chain->keys, "redirect_to");
+
+    tree_put(m->c, redirect, "status", TREE_INT, status);
+    if (earlier && earlier->kind == TREE_MAP) {
+        struct tree *list = tree_new(m->c, TREE_LIST, earlier->at);
+
+        tree_append(m->c, list, tree_copy(m->c, earlier));
+        earlier = tree_set(m->c, m->chain->keys, "redirect_to", list);
+    }
+    if (earlier)
+        tree_append(m->c, earlier, redirect);
+    else
+        set_key(m, "redirect_to", redirect);
 }
 
 static void apply_strip_prefix(struct middleware *m)
@@ -228,7 +245,7 @@ static void apply_replace_path(struct middleware *m)
 
 static void apply_replace_path_regex(struct middleware *m)
 {
-    set_substitution(m, "replace_path");
+    set_key(m, "replace_path", read_substitution(m));
 }
 
 static void apply_add_prefix(struct middleware *m)
@@ -272,6 +289,43 @@ static void apply_hsts(struct middleware *m)
                    option);
 }
 
+static void copy_origin_regexes(struct middleware *m, struct tree *cors)
+{
+    const struct tree *regexes = traefik_read_list(
+                          m->t, take_option(m, "accesscontrolalloworiginlistregex")),
+                      *regex;
+    struct buf joined = {0};
+
+    TREE_EACH (regex, regexes)
+        buf_printf(&joined, regexes->count > 1 ? "%s(?:%s)" : "%s%s", regex_i ? "|" : "",
+                   regex->text);
+    if (joined.len)
+        tree_put(m->c, cors, "origin_regex", TREE_TEXT, arena_str(m->c->mem, buf_bytes(&joined)));
+    buf_deinit(&joined);
+}
+
+static void apply_cors(struct middleware *m)
+{
+    struct tree *cors = tree_new(m->c, TREE_MAP, m->first->at);
+
+    copy_list(m, cors, "origins", take_option(m, "accesscontrolalloworiginlist"));
+    copy_origin_regexes(m, cors);
+    if (!cors->count) /* browsers then ignore the other headers, which only get a note */
+        return;
+    int64_t seconds = traefik_read_int(m->t, take_option(m, "accesscontrolmaxage"), 0);
+
+    copy_list(m, cors, "methods", take_option(m, "accesscontrolallowmethods"));
+    copy_list(m, cors, "headers", take_option(m, "accesscontrolallowheaders"));
+    copy_list(m, cors, "expose_headers", take_option(m, "accesscontrolexposeheaders"));
+    if (take_bool(m, "accesscontrolallowcredentials"))
+        tree_put(m->c, cors, "credentials", TREE_BOOL, "true");
+    if (seconds > 0) /* browsers keep a preflight for a day at most */
+        tree_put(m->c, cors, "max_age", TREE_TEXT,
+                 arena_printf(m->c->mem, "%llds", (long long)(seconds < DAY_S ? seconds : DAY_S)));
+    (void)take_bool(m, "addvaryheader"); /* Kith adds it whenever it is needed */
+    set_key(m, "cors", cors);
+}
+
 static void apply_headers(struct middleware *m)
 {
     static const struct {
@@ -310,6 +364,7 @@ static void apply_headers(struct middleware *m)
                        security[i].value ? security[i].value : option->text, option);
     }
     apply_hsts(m);
+    apply_cors(m);
     if (take_bool(m, "sslredirect") && !m->chain->https_status)
         m->chain->https_status = "301";
 }
@@ -342,7 +397,9 @@ static const struct middleware_type {
      "forwardauth.trustforwardheader forwardauth.maxresponsebodysize",
      "strip_prefix replace_path add_prefix"},
     {"headers", apply_headers,
-     "headers.sslhost headers.sslforcehost headers.sslproxyheaders headers.hostsproxyheaders headers.addvaryheader",
+     "headers.sslhost headers.sslforcehost headers.sslproxyheaders headers.hostsproxyheaders headers.addvaryheader "
+     "headers.accesscontrolallowmethods headers.accesscontrolallowheaders headers.accesscontrolexposeheaders "
+     "headers.accesscontrolallowcredentials headers.accesscontrolmaxage",
      ""},
     {"ipallowlist", apply_allowlist, "ipallowlist.rejectstatuscode", ""},
     {"ipwhitelist", apply_allowlist, "", ""},
@@ -416,7 +473,7 @@ void traefik_apply_middlewares(struct traefik *t, struct traefik_chain *chain,
         else
             traefik_refuse(
                 t, option,
-                "no label of an enabled service defines the middleware %.64s: define it in x-kith.traefik.labels",
+                "nothing that Kith has read defines the middleware %.64s: name Traefik's directory in x-kith.traefik.project, or define it in x-kith.traefik.labels",
                 name->text);
     }
 }

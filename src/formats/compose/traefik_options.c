@@ -96,11 +96,27 @@ const struct tree *traefik_find_group(struct traefik *t, const struct tree *grou
                                       const char *reference)
 {
     char *provider = traefik_to_lower(t, reference);
-    const struct tree *group = tree_get(groups, strsep(&provider, "@"));
+    const struct tree *qualified = strchr(provider, '@') ? tree_get(groups, provider) : NULL,
+                      *group = tree_get(groups, strsep(&provider, "@"));
 
+    if (qualified)
+        return qualified;
     return group && (!provider || !*group->text || traefik_is_among(provider, "docker swarm"))
                ? group
                : NULL;
+}
+
+const struct tree *traefik_find_service(struct traefik *t, const char *host)
+{
+    const struct tree *service = tree_get(t->project->enabled, host);
+
+    if (service || !*host)
+        return service;
+    TREE_EACH (service, t->project->enabled) {
+        if (tree_is(service, "container_name", host) || tree_is(service, "hostname", host))
+            break;
+    }
+    return service;
 }
 
 void traefik_refuse(struct traefik *t, const struct tree *option, const char *format, ...)

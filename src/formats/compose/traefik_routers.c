@@ -9,12 +9,27 @@ struct router {
     bool tls;
 };
 
-static void check_tls_options(struct traefik *t, const struct tree *option)
+/* `name` refers to a set of options. Of these, only client certificates protect a route. */
+static void check_tls_options(struct traefik *t, const struct tree *cause, const char *name)
 {
-    if (strcmp(option->text, "default") != 0)
+    bool is_default = strcmp(name, "default") == 0;
+    const struct tree *group = traefik_find_group(
+                          t, t->tls_options,
+                          strchr(name, '@') ? name : arena_printf(t->c->mem, "%s@file", name)),
+                      *option;
+
+    if (!group && !is_default)
         traefik_refuse(
-            t, option,
+            t, cause,
             "TLS options may require client certificates, which Kith does not check: remove it if they do not");
+    TREE_EACH (option, group) {
+        if (traefik_is_among(option->key, "clientauth"))
+            traefik_refuse(
+                t, option,
+                "Kith does not check client certificates: protect the route in another way, and remove this");
+        else
+            traefik_note_no_effect(t, group, option);
+    }
 }
 
 static void check_router_options(struct traefik *t, struct router *r)
@@ -24,7 +39,7 @@ static void check_router_options(struct traefik *t, struct router *r)
     TREE_EACH (option, r->group) {
         r->tls |= traefik_is_among(option->key, "tls");
         if (strcmp(option->key, "tls.options") == 0)
-            check_tls_options(t, option);
+            check_tls_options(t, option, option->text);
         else if (traefik_is_among(option->key, "tls.domains observability"))
             traefik_note_no_effect(t, r->group, option);
         else if (strcmp(option->key, "tls.certresolver") != 0 &&
@@ -39,14 +54,43 @@ static void check_router_options(struct traefik *t, struct router *r)
 
 /* ---- backends ---- */
 
-static void read_backend_option(struct traefik *t, const struct tree *backend,
-                                const struct tree *option, struct tree *service, struct tree *keys)
+static void read_sticky_option(struct traefik *t, const struct tree *backend,
+                               const struct tree *option, struct tree *sticky)
 {
-    bool is_scheme = strcmp(option->key, "loadbalancer.server.scheme") == 0;
+    const char *name = traefik_skip_prefix(option->key, "loadbalancer.sticky.cookie.");
+    int64_t seconds = name && strcmp(name, "maxage") == 0 ? traefik_read_int(t, option, 0) : 0;
+
+    if (!name || (strcmp(name, "path") == 0 && strcmp(option->text, "/") == 0))
+        return;
+    if (strcmp(name, "name") == 0)
+        tree_put(t->c, sticky, "cookie", TREE_TEXT, option->text);
+    else if (strcmp(name, "secure") == 0)
+        tree_put(t->c, sticky, "secure", TREE_BOOL,
+                 traefik_read_bool(t, option, false) ? "true" : "false");
+    else if (strcmp(name, "samesite") == 0)
+        tree_put(t->c, sticky, "same_site", TREE_TEXT, traefik_to_lower(t, option->text));
+    else if (seconds > 0)
+        tree_put(t->c, sticky, "max_age", TREE_TEXT,
+                 arena_printf(t->c->mem, "%llds", (long long)seconds));
+    else if (strcmp(name, "httponly") != 0 || !traefik_read_bool(t, option, false))
+        traefik_note_no_effect(t, backend, option);
+}
+
+static bool is_sticky(struct traefik *t, const struct tree *backend, const struct tree *service)
+{
     bool is_single = tree_int(service, "deploy.replicas", tree_int(service, "scale", 1)) <= 1 &&
                      !tree_is(service, "deploy.mode", "global") &&
                      !tree_find(service, "x-kith.scale");
+    const struct tree *own = tree_find(service, "x-kith.sticky");
 
+    return !is_single && (!own || own->kind == TREE_MAP) &&
+           traefik_read_bool(t, tree_get(backend, "loadbalancer.sticky"), true) &&
+           traefik_read_bool(t, tree_get(backend, "loadbalancer.sticky.cookie"), true);
+}
+
+static void read_backend_option(struct traefik *t, const struct tree *backend,
+                                const struct tree *option, struct tree *service, struct tree *keys)
+{
     if (strcmp(option->key, "loadbalancer.server.port") == 0) {
         int64_t port = traefik_read_int(t, option, 1);
 
@@ -55,26 +99,42 @@ static void read_backend_option(struct traefik *t, const struct tree *backend,
         tree_set(t->c, keys, "port",
                  tree_scalar(t->c, TREE_INT, arena_printf(t->c->mem, "%lld", (long long)port),
                              option->at));
-    } else if (is_scheme && strcmp(option->text, "h2c") == 0 &&
-               tree_count(tree_get(t->own_services, service->key)) == 1) {
-        tree_put_default(t->c, tree_ensure(t->c, service, "x-kith", TREE_MAP), "mesh", TREE_TEXT,
-                         "grpc");
-    } else if (is_scheme) {
-        if (strcmp(option->text, "http") != 0)
-            traefik_refuse(t, option,
-                           "the ingress uses either http or h2c for all ports of a service");
     } else if (strcmp(option->key, "loadbalancer.passhostheader") == 0) {
         if (!traefik_read_bool(t, option, true))
             traefik_refuse(t, option, "the ingress always passes the Host header");
+    } else if (traefik_is_among(option->key, "loadbalancer.sticky") &&
+               is_sticky(t, backend, service)) {
+        read_sticky_option(
+            t, backend, option,
+            tree_ensure(t->c, tree_ensure(t->c, service, "x-kith", TREE_MAP), "sticky", TREE_MAP));
     } else if (
         traefik_is_among(
             option->key,
-            "loadbalancer.healthcheck loadbalancer.responseforwarding loadbalancer.strategy") ||
-        (is_single && traefik_is_among(option->key, "loadbalancer.sticky"))) {
+            "loadbalancer.healthcheck loadbalancer.responseforwarding loadbalancer.strategy loadbalancer.sticky loadbalancer.serverstransport")) {
         traefik_note_no_effect(t, backend, option);
-    } else {
+    } else if (strcmp(option->key, "loadbalancer.server.scheme") != 0) {
         traefik_refuse(t, option, "Kith's load balancer has no such option");
     }
+}
+
+/* `cause` stands for the router. */
+static void read_scheme(struct traefik *t, const struct tree *backend, const struct tree *cause,
+                        struct tree *service)
+{
+    const struct tree *option = tree_get(backend, "loadbalancer.server.scheme"),
+                      *earlier = tree_get(t->schemes, service->key);
+    const char *scheme = option ? option->text : "http";
+
+    if (!traefik_is_among(scheme, "http https h2c") ||
+        (earlier && strcmp(earlier->text, scheme) != 0))
+        traefik_refuse(t, option ? option : cause,
+                       "the ingress uses one of http, https and h2c for all ports of a service");
+    tree_put(t->c, t->schemes, service->key, TREE_TEXT, scheme);
+    if (strcmp(scheme, "http") != 0)
+        tree_put_default(t->c, tree_ensure(t->c, service, "x-kith", TREE_MAP), "mesh", TREE_TEXT,
+                         strcmp(scheme, "h2c") == 0 ? "grpc" : "https");
+    if (strcmp(scheme, "https") == 0)
+        traefik_note(t, service->key, "", "the ingress does not verify its certificate");
 }
 
 /* Returns the Compose service that gets the requests, and adds its port to `keys`. NULL after an error. */
@@ -88,10 +148,15 @@ static struct tree *find_backend(struct traefik *t, const struct router *r, stru
     struct tree *service = tree_get(t->project->enabled, backend ? backend->text : r->group->text);
 
     if (!service || service == t->proxy || (named && !is_noop && !backend)) {
-        traefik_refuse(t, named ? named : r->rule_option,
-                       "the router leads to no service of this stack: put its labels on one");
+        traefik_refuse(
+            t, named ? named : r->rule_option,
+            "the router leads to no service of this stack: put its labels on one, or give its only server the URL http://SERVICE:PORT");
         return NULL;
     }
+    if (bytes_starts(bytes_str(tree_text(service, "network_mode")), bytes_str("service:")))
+        traefik_refuse(t, r->rule_option,
+                       "%s has no ports of its own: put the labels on %s, whose network it uses",
+                       service->key, tree_text(service, "network_mode") + strlen("service:"));
     if (!named && tree_count(own) > 1)
         traefik_refuse(t, r->rule_option,
                        "%s defines several services: name one in the router's label `service`",
@@ -101,6 +166,8 @@ static struct tree *find_backend(struct traefik *t, const struct router *r, stru
     tree_put(t->c, keys, "port", TREE_NULL, "");
     TREE_EACH (option, backend)
         read_backend_option(t, backend, option, service, keys);
+    if (!is_noop)
+        read_scheme(t, backend, r->rule_option, service);
     return service;
 }
 
@@ -134,7 +201,7 @@ static uint32_t number_behaviour(struct traefik *t, const struct traefik_binding
     return number;
 }
 
-static void add_binding(struct traefik *t, const struct traefik_binding *b)
+void traefik_add_binding(struct traefik *t, const struct traefik_binding *b)
 {
     if (t->bindings_n < TRAEFIK_BINDINGS_MAX)
         t->bindings[t->bindings_n++] = *b;
@@ -149,17 +216,13 @@ static void add_bindings(struct traefik *t, const struct router *r, struct traef
     b.behaviour = number_behaviour(t, &b);
     for (uint32_t i = 0; i < r->rule.count && !t->c->errors_n; i++) {
         b.match = r->rule.matches[i];
-        if (*b.match.host || b.https_status) {
-            add_binding(t, &b);
+        if (*b.match.host || b.https_status || !tree_count(hosts)) {
+            traefik_add_binding(t, &b);
             continue;
         }
-        if (!tree_count(hosts))
-            traefik_refuse(
-                t, r->rule_option,
-                "a route needs a host name: add Host(), or list the names in x-kith.traefik.hosts");
         TREE_EACH (host, hosts) {
             b.match.host = traefik_to_lower(t, host->text);
-            add_binding(t, &b);
+            traefik_add_binding(t, &b);
         }
     }
 }
@@ -170,10 +233,13 @@ static void check_entry_point(struct traefik *t, const struct tree *entry_point)
 
     TREE_EACH (option, entry_point) {
         if (strcmp(option->key, "http.tls.options") == 0)
-            check_tls_options(t, option);
+            check_tls_options(t, option, option->text);
         else if (traefik_is_among(option->key, "forwardedheaders"))
             traefik_note(t, entry_point->text, option->key_literal,
                          "`kith ingress set --trusted-proxies` replaces this setting");
+        else if (traefik_is_among(option->key, "proxyprotocol"))
+            traefik_note(t, entry_point->text, option->key_literal,
+                         "`kith ingress set --proxy-protocol` replaces this setting");
         else if (traefik_is_among(option->key, "http.middlewares") &&
                  strcmp(option->key, "http.middlewares") != 0)
             traefik_refuse(t, option, "write the middlewares as one list, with commas");
@@ -207,7 +273,7 @@ void traefik_bind_redirection(struct traefik *t, const struct tree *entry_point)
          traefik_get_exposure(t, traefik_to_lower(t, to->text)) != TRAEFIK_HTTPS))
         traefik_refuse(t, to, "Kith redirects only from HTTP to HTTPS");
     b.behaviour = number_behaviour(t, &b);
-    add_binding(t, &b);
+    traefik_add_binding(t, &b);
 }
 
 /* A router without `tls` gets HTTPS requests only if its entry point has that setting. An unknown entry point is
@@ -235,6 +301,7 @@ static bool bind_entry_point(struct traefik *t, const struct router *r, const ch
     struct traefik_binding b = {.cause = priority ? priority : r->rule_option,
                                 .priority = traefik_read_int(t, priority, 0),
                                 .https = exposure == TRAEFIK_HTTPS,
+                                .may_be_redirected = !tree_get(entry_point, "address"),
                                 .keys = chain.keys};
 
     if (exposure == TRAEFIK_INTERNAL || (r->tls && !b.https) || t->c->exhausted)
@@ -246,6 +313,8 @@ static bool bind_entry_point(struct traefik *t, const struct router *r, const ch
     traefik_apply_middlewares(t, &chain, tree_get(r->group, "middlewares"));
     if (b.https && !r->tls && !inherits_tls(r, entry_point, &chain))
         return false;
+    if (b.https && !tree_get(r->group, "tls.options") && !tree_get(entry_point, "http.tls.options"))
+        check_tls_options(t, r->rule_option, "default");
     if (!b.https && chain.https_status)
         b.https_status = chain.https_status;
     else if ((b.service = find_backend(t, r, chain.keys)) == NULL)
@@ -303,4 +372,38 @@ void traefik_bind_router(struct traefik *t, const struct tree *router)
             t, listed ? listed : r.rule_option,
             "no entry point of the router is known to be public for %s: if one is, add `NAME: http` or `NAME: https` to x-kith.traefik.entrypoints",
             r.tls ? "TLS on port 443" : "HTTP on port 80, and the router has no `tls`");
+}
+
+static bool only_redirects_to_https(struct traefik *t, const struct tree *router)
+{
+    const struct tree *names = traefik_read_list(t, tree_get(router, "middlewares")), *name;
+
+    TREE_EACH (name, names) {
+        const struct tree *group = traefik_find_group(t, t->middlewares, name->text);
+
+        if (!group || !traefik_is_among(group->items[0]->key, "redirectscheme"))
+            return false;
+    }
+    return names->count > 0;
+}
+
+void traefik_bind_outside_router(struct traefik *t, const struct tree *router)
+{
+    const struct tree *backend = traefik_find_group(t, t->services, tree_text(router, "service")),
+                      *name;
+    struct router r = {.group = router, .rule_option = tree_get(router, "rule")};
+
+    if (backend && tree_get(t->project->enabled, backend->text)) {
+        traefik_bind_router(t, router);
+        return;
+    }
+    if (!r.rule_option || tree_get(router, "tls") || !only_redirects_to_https(t, router) ||
+        traefik_rule_parse(&r.rule, r.rule_option->text, t->c->mem))
+        return;
+    const struct tree *names = list_entry_points(t, tree_get(router, "entrypoints"));
+
+    TREE_EACH (name, names) {
+        if (traefik_get_exposure(t, traefik_to_lower(t, name->text)) == TRAEFIK_HTTP)
+            (void)bind_entry_point(t, &r, traefik_to_lower(t, name->text));
+    }
 }

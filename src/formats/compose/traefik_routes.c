@@ -4,6 +4,7 @@
  */
 #include "formats/compose/traefik_internal.h"
 
+#include "core/wire/ingress_names.h"
 #include "core/wire/wire.h"
 
 #include <string.h>
@@ -59,7 +60,7 @@ static void check_redirect(struct traefik *t, const struct traefik_binding *redi
         const struct traefik_binding *b = &t->bindings[i];
         struct traefik_match match = redirect->match;
 
-        if (!serving[i] || (*match.host && strcmp(match.host, b->match.host) != 0))
+        if (!serving[i] || !traefik_host_covers(match.host, b->match.host))
             continue;
         match.host = b->match.host;
         bool is_outer = traefik_match_covers(&b->match, &match),
@@ -128,14 +129,30 @@ static struct tree *add_route(struct traefik *t, const struct traefik_binding *b
     return tree_ensure(t->c, route, "host", TREE_LIST);
 }
 
+/* An entry point that Kith cannot see often redirects everything. A router for HTTPS is the sign of that. */
+static bool is_possibly_redirected(struct traefik *t, const struct traefik_binding *http)
+{
+    for (const struct traefik_binding *b = t->bindings;
+         http->may_be_redirected && b < t->bindings + t->bindings_n; b++) {
+        if (b->https && traefik_match_covers(&b->match, &http->match)) {
+            traefik_note(
+                t, "", "",
+                "HTTP is redirected to HTTPS, because Traefik's entry point may do that: to serve it, name Traefik's directory in x-kith.traefik.project");
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Hosts that are treated alike share a route. `written` has the matches so far, and each route's hosts. */
 static void write_binding(struct traefik *t, const struct traefik_binding *b, struct tree *written)
 {
     const struct traefik_binding *http = find_http_winner(t, &b->match);
-    const char *redirect = !http                             ? ""
-                           : http->https_status              ? http->https_status
-                           : http->behaviour == b->behaviour ? "false"
-                                                             : "";
+    const char *redirect = !http                ? ""
+                           : http->https_status ? http->https_status
+                           : http->behaviour == b->behaviour && !is_possibly_redirected(t, http)
+                               ? "false"
+                               : "";
     const char *match_key =
         arena_printf(t->c->mem, "match %d %s %s", b->match.exact, b->match.host, b->match.path);
     struct tree *shared = tree_ensure(t->c, written,
@@ -147,17 +164,68 @@ static void write_binding(struct traefik *t, const struct traefik_binding *b, st
         traefik_note(
             t, "", "",
             "routes are served over plain HTTP until their names have certificates: see `kith certs`");
+    if (*b->match.host == '*')
+        traefik_note(
+            t, b->match.host, "",
+            "a wildcard matches exactly one label, of any characters, and its certificate needs the DNS challenge");
     if (tree_get(written, match_key))
         return;
     tree_put(t->c, written, match_key, TREE_NULL, "");
     if (!shared->count || shared->items[shared->count - 1]->count == ROUTE_SPEC_NAMES_MAX_ITEMS)
         tree_append(t->c, shared, add_route(t, b, redirect));
     tree_append(t->c, shared->items[shared->count - 1],
-                tree_scalar(t->c, TREE_TEXT, b->match.host, b->keys->at));
+                tree_scalar(t->c, TREE_TEXT, *b->match.host ? b->match.host : INGRESS_ANY_NAME,
+                            b->keys->at));
+}
+
+/* ---- routers for several names ---- */
+
+static bool is_outranked(const struct traefik *t, const struct traefik_binding *b)
+{
+    for (const struct traefik_binding *other = t->bindings; other < t->bindings + t->bindings_n;
+         other++) {
+        if (other->https == b->https && other->priority > b->priority &&
+            traefik_match_covers(&other->match, &b->match))
+            return true;
+    }
+    return false;
+}
+
+/* In Kith, a name with routes of its own gets none of a wildcard or of all names. So it gets copies of those. */
+static void copy_general_bindings(struct traefik *t)
+{
+    struct tree *hosts = tree_new(t->c, TREE_MAP, t->setting->at), *host;
+    uint32_t count = t->bindings_n, tries = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (t->bindings[i].service && *t->bindings[i].match.host)
+            tree_put(t->c, hosts, t->bindings[i].match.host, TREE_NULL, "");
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct traefik_binding *general = &t->bindings[i];
+        bool is_general =
+            general->service && (!*general->match.host || *general->match.host == '*');
+
+        TREE_EACH (host, is_general ? hosts : NULL) {
+            struct traefik_binding copy = *general;
+
+            copy.match.host = host->key;
+            if (strcmp(host->key, general->match.host) == 0 ||
+                !traefik_match_covers(&general->match, &copy.match))
+                continue;
+            if (++tries > TRAEFIK_BINDINGS_MAX) {
+                traefik_refuse(t, general->cause, "the stack has too many routes");
+                return;
+            }
+            if (!is_outranked(t, &copy))
+                traefik_add_binding(t, &copy);
+        }
+    }
 }
 
 void traefik_write_routes(struct traefik *t)
 {
+    copy_general_bindings(t);
     bool *serving = arena_array(t->c->mem, t->bindings_n, sizeof(*serving));
     struct tree *written = tree_new(t->c, TREE_MAP, t->setting->at);
 

@@ -1,5 +1,6 @@
 #include "formats/compose/traefik_rule.h"
 
+#include "formats/compose/traefik_hosts.h"
 #include "lib/base/ascii.h"
 
 #include <ctype.h>
@@ -66,29 +67,31 @@ static bool add_match(struct parser *p, struct traefik_rule *rule, struct traefi
     return true;
 }
 
-/* `.+` in Traefik 3, and `{NAME:.+}` in Traefik 2. */
-static bool matches_any_host(const char *regex)
-{
-    const char *colon = *regex == '{' ? strpbrk(regex, ":}") : NULL;
-
-    if (colon)
-        return strcmp(colon, ":.+}") == 0 || strcmp(colon, ":.*}") == 0;
-    regex += *regex == '^';
-    return regex[0] == '.' && (regex[1] == '+' || regex[1] == '*') &&
-           (!regex[2] || strcmp(regex + 2, "$") == 0);
-}
-
 static bool add_host(struct parser *p, struct traefik_rule *rule, char *host)
 {
     size_t len = strlen(host);
 
-    if (strchr(host, '*'))
-        return fail_with(p, "write a route with a wildcard under x-kith.ingress instead");
+    if (strchr(host + (strncmp(host, "*.", 2) == 0), '*'))
+        return fail_with(p, "a wildcard must be the whole first label, as in *.shop.example");
     if (len > 1 && host[len - 1] == '.')
         host[--len] = '\0';
     for (size_t i = 0; i < len; i++)
         host[i] = (char)tolower((unsigned char)host[i]);
     return add_match(p, rule, (struct traefik_match){.host = host, .path = "/"});
+}
+
+static bool add_host_regexp(struct parser *p, struct traefik_rule *rule, const char *regex)
+{
+    struct traefik_hosts hosts;
+
+    if (!traefik_hosts_read(&hosts, regex, p->mem))
+        return fail_with(
+            p,
+            "a HostRegexp must match all names, or any first label of one domain: list the names with Host()");
+    if (!*hosts.domain)
+        return add_match(p, rule, (struct traefik_match){.host = "", .path = "/"});
+    return (!hosts.has_domain || add_host(p, rule, arena_printf(p->mem, "%s", hosts.domain))) &&
+           (!hosts.has_subdomains || add_host(p, rule, arena_printf(p->mem, "*.%s", hosts.domain)));
 }
 
 static bool add_argument(struct parser *p, struct traefik_rule *rule, const char *matcher,
@@ -98,12 +101,14 @@ static bool add_argument(struct parser *p, struct traefik_rule *rule, const char
 
     if (strcasecmp(matcher, "Host") == 0 || strcasecmp(matcher, "HostHeader") == 0)
         return add_host(p, rule, value);
-    if (strcasecmp(matcher, "HostRegexp") == 0 && matches_any_host(value))
-        return add_match(p, rule, (struct traefik_match){.host = "", .path = "/"});
+    if (strcasecmp(matcher, "HostRegexp") == 0)
+        return add_host_regexp(p, rule, value);
     if (!exact && strcasecmp(matcher, "PathPrefix") != 0)
         return fail_with(
-            p, arena_printf(p->mem, "routes match only by Host, Path and PathPrefix, not by %.40s",
-                            matcher));
+            p,
+            arena_printf(p->mem,
+                         "routes match only by Host, HostRegexp, Path and PathPrefix, not by %.40s",
+                         matcher));
     if (*value != '/' || strchr(value, '{'))
         return fail_with(p, "a path must start with a slash, and have no placeholder");
     return add_match(p, rule, (struct traefik_match){"", value, exact});
@@ -134,9 +139,15 @@ static bool covers_path(const struct traefik_match *outer, const struct traefik_
                         : strncmp(outer->path, inner->path, strlen(outer->path)) == 0;
 }
 
+bool traefik_host_covers(const char *outer, const char *inner)
+{
+    return !*outer || strcmp(outer, inner) == 0 ||
+           (*outer == '*' && strcmp(outer + 1, inner + strcspn(inner, ".")) == 0);
+}
+
 bool traefik_match_covers(const struct traefik_match *outer, const struct traefik_match *inner)
 {
-    return (!*outer->host || strcmp(outer->host, inner->host) == 0) && covers_path(outer, inner);
+    return traefik_host_covers(outer->host, inner->host) && covers_path(outer, inner);
 }
 
 static bool intersect_rules(struct parser *p, struct traefik_rule *rule,
@@ -150,12 +161,13 @@ static bool intersect_rules(struct parser *p, struct traefik_rule *rule,
             const struct traefik_match *narrower = covers_path(a, b)   ? b
                                                    : covers_path(b, a) ? a
                                                                        : NULL;
+            const char *host = traefik_host_covers(a->host, b->host)   ? b->host
+                               : traefik_host_covers(b->host, a->host) ? a->host
+                                                                       : NULL;
 
-            if (!narrower || (*a->host && *b->host && strcmp(a->host, b->host) != 0))
+            if (!narrower || !host)
                 continue;
-            if (!add_match(p, &both,
-                           (struct traefik_match){*a->host ? a->host : b->host, narrower->path,
-                                                  narrower->exact}))
+            if (!add_match(p, &both, (struct traefik_match){host, narrower->path, narrower->exact}))
                 return false;
         }
     }

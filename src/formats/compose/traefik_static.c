@@ -1,14 +1,9 @@
 /* Traefik's static configuration. Like Traefik, it uses the first source that exists: a file, flags, or variables. */
 #include "formats/compose/traefik_internal.h"
 
-#include "formats/compose/parse.h"
-#include "formats/compose/scalars.h"
-
 #include <string.h>
 
 #define ENTRY_POINTS_MAX 64u
-#define UNREAD_FILE                                                                                \
-    "Kith does not read this configuration, which may protect routes: copy what they need to `command` and `labels` of x-kith.traefik, and set `ignore_files: true` there"
 
 static void set_flag(struct traefik *t, const char *name, const char *value, struct compose_at at)
 {
@@ -54,90 +49,6 @@ static void read_variables(struct traefik *t)
     }
 }
 
-/* ---- files ---- */
-
-const char *traefik_locate_file(struct traefik *t, const char *path)
-{
-    static const char *const kinds[][2] = {{"secrets", "/run/secrets"}, {"configs", "/"}};
-    const struct tree *item, *best = NULL;
-
-    path = scalars_join_path(t->c->mem, "/", path + strspn(path, "/"));
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
-        TREE_EACH (item, tree_get(t->proxy, kinds[i][0])) {
-            const char *target = tree_text(item, tree_get(item, "target") ? "target" : "source");
-
-            if (strcmp(scalars_join_path(t->c->mem, kinds[i][1], target), path) == 0)
-                return tree_text(
-                    tree_get(tree_get(t->project->model, kinds[i][0]), tree_text(item, "source")),
-                    "file");
-        }
-    }
-    TREE_EACH (item, tree_get(t->proxy, "volumes")) {
-        const char *target = tree_text(item, "target");
-        size_t len = strlen(target);
-
-        if (strncmp(path, target, len) == 0 && (!path[len] || path[len] == '/') &&
-            len > strlen(tree_text(best, "target")))
-            best = item;
-    }
-    const struct tree *source = tree_get(best, "source");
-
-    if (!source || source->base == TREE_ABSOLUTE || t->project->files.standalone ||
-        t->project->files.type(t->project->files.arg, source->text) == COMPOSE_ABSENT)
-        return best ? "" : NULL;
-    return arena_printf(t->c->mem, "%s%s", source->text, path + strlen(tree_text(best, "target")));
-}
-
-static void flatten_node(struct traefik *t, const struct tree *node, const char *name)
-{
-    const struct tree *item;
-    struct buf value = {0};
-
-    if (!compose_charge_text(t->c, node->at, strlen(name) * node->count))
-        return;
-    TREE_EACH (item, node) {
-        if (node->kind == TREE_MAP)
-            flatten_node(t, item,
-                         arena_printf(t->c->mem, "%s%s%s", name, *name ? "." : "", item->key));
-        else
-            buf_printf(&value, "%s,", item->text);
-    }
-    if (node->kind == TREE_LIST)
-        set_flag(t, name, arena_str(t->c->mem, buf_bytes(&value)), node->key_at);
-    else if (!node->count)
-        set_flag(t, name, tree_is_scalar(node) ? node->text : "true", node->key_at);
-    buf_deinit(&value);
-}
-
-static void refuse_unread(struct traefik *t, const char *name, struct compose_at at)
-{
-    if (!tree_is_true(t->setting, "ignore_files"))
-        traefik_refuse(t, traefik_new_option(t, name, "", at), UNREAD_FILE);
-}
-
-/* Returns false if the container has no such file. */
-static bool read_config_file(struct traefik *t, const char *path)
-{
-    const struct compose_files *files = &t->project->files;
-    const char *local = traefik_locate_file(t, path);
-    struct compose_source *source = arena_alloc(t->c->mem, sizeof(*source));
-
-    if (!local || (*local && files->type(files->arg, local) == COMPOSE_ABSENT))
-        return false;
-    source->path = local;
-    if (!*local || strstr(path, ".toml")) {
-        refuse_unread(t, path, t->proxy->key_at);
-    } else if (compose_read(t->c, files, local, /* as_text= */ true, t->proxy->key_at,
-                            &source->text)) {
-        const struct tree *document = tree_item(compose_parse(t->c, source), 0);
-
-        t->flags = tree_new(t->c, TREE_MAP, t->flags->at);
-        if (document)
-            flatten_node(t, document, "");
-    }
-    return true;
-}
-
 static void read_proxy(struct traefik *t)
 {
     static const char *const stems[] = {"/etc/traefik/traefik", "/root/.config/traefik",
@@ -147,17 +58,18 @@ static void read_proxy(struct traefik *t)
 
     if (tree_get(t->proxy, "build") || tree_get(t->proxy, "entrypoint") ||
         (first && *first->text != '-' && strcmp(first->text, "traefik") != 0))
-        refuse_unread(t, "the custom image or start script of Traefik", t->proxy->key_at);
+        traefik_refuse_unread(t, "the custom image or start script of Traefik", t->proxy->key_at);
     read_flags(t, tree_get(t->proxy, "command"));
     if (!t->flags->count)
         read_variables(t);
     const struct tree *named = tree_remove(t->flags, "configfile");
 
-    if (named && !read_config_file(t, named->text))
-        refuse_unread(t, named->key_literal, named->at);
+    if (named && !traefik_read_config_file(t, named->text))
+        traefik_refuse_unread(t, named->key_literal, named->at);
     for (size_t i = 0; !named && i < sizeof(stems) / sizeof(*stems); i++) {
         for (size_t k = 0; k < sizeof(extensions) / sizeof(*extensions); k++) {
-            if (read_config_file(t, arena_printf(t->c->mem, "%s.%s", stems[i], extensions[k])))
+            if (traefik_read_config_file(t,
+                                         arena_printf(t->c->mem, "%s.%s", stems[i], extensions[k])))
                 return;
         }
     }
@@ -181,12 +93,13 @@ static void sort_flag(struct traefik *t, const struct tree *flag)
     if (rest)
         traefik_add_to_group(t, t->entry_points, rest,
                              traefik_new_option(t, flag->key_literal, flag->text, flag->at), owner);
-    else if (traefik_is_among(
-                 flag->key,
-                 "providers.docker providers.swarm providers.providersthrottleduration accesslog"))
+    else if (
+        traefik_is_among(
+            flag->key,
+            "providers.docker providers.swarm providers.file providers.providersthrottleduration accesslog"))
         return;
     else if (traefik_is_among(flag->key, "providers"))
-        refuse_unread(t, flag->key_literal, flag->at);
+        traefik_refuse_unread(t, flag->key_literal, flag->at);
     else
         traefik_note(t, owner, arena_str(t->c->mem, bytes_of(flag->key, strcspn(flag->key, "."))),
                      "this setting of Traefik has no effect");
@@ -211,7 +124,7 @@ void traefik_read_static(struct traefik *t)
     if (!t->entry_points->count) {
         traefik_note(
             t, "", "",
-            "the stack has no Traefik service: if Traefik's entry points have middlewares, copy those flags to x-kith.traefik.command");
+            "the stack has no Traefik service, whose entry points may have middlewares: name its directory in x-kith.traefik.project");
         tree_ensure(t->c, t->entry_points, "web", TREE_MAP);
         tree_ensure(t->c, t->entry_points, "websecure", TREE_MAP);
     }

@@ -2,12 +2,14 @@
 """The same labels on Kith and on Traefik, which reads them itself from a mock of Docker's API."""
 import base64
 import contextlib
+import functools
 import http.client
 import json
 import os
 import pathlib
 import re
 import ssl
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
@@ -23,7 +25,7 @@ from traefik_label_sets import REFUSED, SETS, SHARED, expand  # noqa: E402
 # Describes the request. As /verify it is an authentication service.
 # Its arguments are its names at 127.0.0.1, 127.0.0.2 and so on, or its only name.
 ECHO = r"""
-import socket, sys, threading
+import os, socket, ssl, sys, threading
 SHOWN = ("host", "authorization", "x-user", "x-forwarded-proto", "x-forwarded-prefix", "x-replaced-path")
 def answer(client):
     with client, client.makefile() as stream:
@@ -36,16 +38,21 @@ def answer(client):
         head, body = "200 OK\r\nX-Powered-By: echo", repr((name, port, lines[0], [(h, headers[h]) for h in SHOWN if h in headers]))
         if " /verify?from=sso " in lines[0]:
             login = "302 Found\r\nLocation: http://login.example" + headers["x-forwarded-uri"]
-            head = "200 OK\r\nX-User: ann" if "authorization" in headers else login
+            head = "200 OK\r\nX-User: ann\r\nSet-Cookie: session=new; Path=/\r\nSet-Cookie: own=1" if "authorization" in headers else login
         client.sendall(("HTTP/1.1 %s\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (head, len(body), body)).encode())
 def serve(server):
     while True:
         threading.Thread(target=answer, args=server.accept()[:1]).start()
 threading.Thread(target=serve, args=[socket.create_server(("", 9000))]).start()
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+pem = os.memfd_create("pem")
+os.write(pem, os.environb[b"ECHO_PEM"])
+tls.load_cert_chain("/proc/self/fd/%d" % pem)
+threading.Thread(target=serve, args=[tls.wrap_socket(socket.create_server(("", 9443)), True, False)]).start()
 serve(socket.create_server(("", 8000)))
 """
-FLAGS = [*ENTRY_POINTS, "--providers.docker.exposedbydefault=false"]
-PORTS = [9000, 8000]
+FLAGS = [*ENTRY_POINTS, "--providers.docker.exposedbydefault=false", "--serverstransport.insecureskipverify"]
+PORTS = [9000, 8000, 9443]
 ACCEPTED = [name for name in SETS if name not in REFUSED]
 REQUESTS = [("GET", "/", ""), ("POST", "/api", ""), ("GET", "/api/a?b=c", ""), ("GET", "/apis", "ann:secret"),
             ("GET", "/api/a?b=c", "ann:secret"), ("GET", "/api", "ann:wrong")]
@@ -54,10 +61,25 @@ UNVERIFIED = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 UNVERIFIED.check_hostname, UNVERIFIED.verify_mode = False, ssl.CERT_NONE
 
 
+@functools.cache
+def make_pem():
+    return subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=echo -keyout -".split(),
+                          capture_output=True, text=True, check=True).stdout
+
+
+def describe_echo(lab, name, labels):
+    return {"image": lab.probe_image(), "entrypoint": ["/usr/bin/python3", "-S", "-c", ECHO, name], "expose": PORTS, "labels": labels,
+            "environment": {"ECHO_PEM": make_pem()},
+            "volumes": ["%s:%s:ro" % (path, path) for path in ("/usr", "/lib", "/lib64") if os.path.exists(path)]}
+
+
+def start_echo(lab, names):
+    with inside(lab.outside):
+        return Foreign(lab, "echo", ["env", "ECHO_PEM=" + make_pem(), "/usr/bin/python3", "-S", "-c", ECHO, *names], unprivileged=False)
+
+
 def write_project(lab, names):
-    libraries = ["%s:%s:ro" % (path, path) for path in ("/usr", "/lib", "/lib64") if os.path.exists(path)]
-    services = {name: {"image": lab.probe_image(), "entrypoint": ["/usr/bin/python3", "-S", "-c", ECHO, name], "expose": PORTS,
-                       "volumes": libraries, "depends_on": ["proxy"], "labels": expand(name, SETS[name])} for name in names}
+    services = {name: {**describe_echo(lab, name, expand(name, SETS[name])), "depends_on": ["proxy"]} for name in names}
     services["proxy"] = {"image": "traefik:v3", "command": FLAGS, "ports": ["80:80", "443:443"], "labels": expand("", SHARED)}
     path = pathlib.Path(lab.folder, "compose.yaml")
     path.write_text(json.dumps({"name": "sites", "x-kith": {"traefik": True}, "services": services}, indent=1).replace("$", "$$"))
@@ -85,7 +107,7 @@ def observe(lab, address, host, port, method, path, login):
 
 
 def the_others_are_refused(lab):
-    """Three of the 30 sets are refused, with the label's name, file and line."""
+    """Two of the 30 sets are refused, with the label's name, file and line."""
     for name, label in REFUSED.items():
         path = write_project(lab, [name])
         done = lab.peers[0].kith("deploy", "-f", path, check=False)
@@ -95,7 +117,7 @@ def the_others_are_refused(lab):
 
 
 def the_responses_are_the_same(lab):
-    """27 sets give the same status, location, backend, path and headers."""
+    """28 sets give the same status, location, backend, path and headers."""
     for host in {host for name in ACCEPTED for host, port in sites_of(name) if port == 443}:
         lab.ca.resolve(host, lab.peers[0].addr)
     lab.peers[0].kith("deploy", "-f", write_project(lab, ACCEPTED), timeout=300)
@@ -116,7 +138,7 @@ def the_responses_are_the_same(lab):
         return True
 
     wait("equal responses", look, 180, 1)
-    expect("the sets, and the equal ones", (len(SETS), len(ACCEPTED)), (30, 27))
+    expect("the sets, and the equal ones", (len(SETS), len(ACCEPTED)), (30, 28))
 
 
 def main():
@@ -127,8 +149,7 @@ def main():
         for n, name in enumerate(ACCEPTED, 1):  # without Docker, no DNS server knows the authentication service
             labels = expand(name, [line.replace("//bare:", "//127.0.0.1:") for line in SETS[name]])
             containers.append(describe_container(name, "127.0.0.%d" % n, PORTS, labels))
-        with inside(lab.outside):
-            exits.enter_context(Foreign(lab, "echo", ["/usr/bin/python3", "-S", "-c", ECHO, *ACCEPTED], unprivileged=False))
+        exits.enter_context(start_echo(lab, ACCEPTED))
         exits.enter_context(start_traefik(lab, lab.outside, *FLAGS, exits.enter_context(mock_docker(lab.outside, containers))))
         lab.start().wait_alive(90)
         return story(*on(lab, the_others_are_refused, the_responses_are_the_same))

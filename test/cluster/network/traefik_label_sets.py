@@ -53,13 +53,12 @@ SETS = {
     "strip": ["R.~.rule=Host(`~.example`) && PathPrefix(`/api`)", OWN, "M.~.stripprefix.prefixes=/api"],
     "rewrite": [*PLAIN, OWN, "M.~.replacepathregex.regex=^/api/(.*)", "M.~.replacepathregex.replacement=/v2/$1"],
     "exact": ["R.~.rule=Host(`~.example`) && (Path(`/api`) || PathPrefix(`/api/`))", OWN, "M.~.addprefix.prefix=/app"],
-    "regexp": [r"R.~.rule=HostRegexp(`^.+\.~\.example$`)"],
-    "backend": [*SECURE, PORT, "S.~.loadbalancer.server.scheme=https"],
+    "regexp": [r"R.~.rule=HostRegexp(`^(a|b)-.+\.~\.example$`)"],
+    "backend": [*SECURE, "S.~.loadbalancer.server.port=9443", "S.~.loadbalancer.server.scheme=https"],
     "buffering": [*PLAIN, OWN, "M.~.buffering.maxRequestBodyBytes=1000"],
 }
 
-REFUSED = {"regexp": "traefik.http.routers.regexp.rule", "backend": "traefik.http.services.backend.loadbalancer.server.scheme",
-           "buffering": "traefik.http.middlewares.buffering.buffering.maxRequestBodyBytes"}
+REFUSED = {"regexp": "traefik.http.routers.regexp.rule", "buffering": "traefik.http.middlewares.buffering.buffering.maxRequestBodyBytes"}
 
 
 def expand(name, lines):

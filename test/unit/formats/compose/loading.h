@@ -23,6 +23,13 @@ static inline const char *loading_file(const struct loading *l, const char *path
         return "services: {a: {image: a, x-kith: {priority: 1}}}";
     if (strcmp(path, "/app/traefik.yml") == 0)
         return "entryPoints: {web: {address: ':80', http: {middlewares: [lan@docker]}}}";
+    if (strcmp(path, "/app/mutual.toml") == 0)
+        return "[tls.options.default.clientAuth]\nclientAuthType = 'RequireAndVerifyClientCert'";
+    if (strcmp(path, "/app/template.yml") == 0)
+        return "http: {middlewares: {m: {basicAuth: {users: ['{{ env \"USERS\" }}']}}}}";
+    if (strcmp(path, "/app/nas.yml") == 0)
+        return "http: {routers: {nas: {rule: 'Host(`nas.example`)', service: nas}},\n"
+               "       services: {nas: {loadBalancer: {servers: [{url: 'http://192.0.2.9'}]}}}}";
     if (strcmp(path, "/app/web.env") == 0)
         return "# of web\nexport COLOUR='dark $BLUE'\nSIZE=\"${TAG}\" \nSHAPE=round # or so\nALONE\n";
     return strcmp(path, "/app/a.conf") == 0 || strcmp(path, "/app/data/b.conf") == 0 ? "text"

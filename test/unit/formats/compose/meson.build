@@ -1,1 +1,1 @@
-unit_modules = ['bind_sources', 'builds', 'dockerignore', 'flat', 'replay', 'service_keys', 'traefik', 'translate']
+unit_modules = ['bind_sources', 'builds', 'dockerignore', 'flat', 'replay', 'service_keys', 'toml', 'traefik', 'translate']

@@ -17,7 +17,9 @@
 #define SITE         APP ROUTER("a.rule=Host(`a.example`)")
 #define STACK        ON "services:\n"
 #define WITH(text)   STACK SITE ROUTER("a.middlewares=m") USE("m." text)
-#define ANN          "ann:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ="
+#define PROVIDER(file)                                                                             \
+    PROXY(FLAGS("--providers.file.filename=/" file) ", volumes: [./" file ":/" file "]")
+#define ANN "ann:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ="
 
 static struct loading l;
 static struct translated result;
@@ -167,6 +169,64 @@ static void the_setting_supplies_what_the_file_lacks(void **state)
     assert_string_equal(first_of(routes, "allow_from"), "10.0.0.1");
 }
 
+static void an_unseen_entry_point_may_redirect(void **state)
+{
+    (void)state;
+    const struct tree *routes = translate(STACK SITE ROUTER("a.entrypoints=web,websecure"));
+
+    assert_null(tree_get(routes->items[0], "redirect"));
+    assert_note("HTTP is redirected to HTTPS");
+    assert_true(
+        tree_is(translate(STACK SITE ROUTER("a.entrypoints=web"))->items[0], "redirect", "false"));
+    routes = translate(STACK PROXY(FLAGS("--entrypoints.tls.http.tls")) SITE);
+    assert_true(tree_is(routes->items[0], "redirect", "false"));
+}
+
+static void patterns_become_wildcards(void **state)
+{
+    static const char *const cases[][2] = {
+        {"HostRegexp(`{sub:[a-z0-9-]+}.a.example`)", "*.a.example"},
+        {"HostRegexp(`{sub}.a.example`)", "*.a.example"},
+        {"HostRegexp(`^.+\\.a-b\\.example$$`)", "*.a-b.example"},
+        {"HostRegexp(`(?i)^([^.]+)[.]A[.]example$$`)", "*.a.example"},
+        {"HostRegexp(`^(?:.*\\.)?a\\.example$$`)", "a.example"},
+        {"Host(`*.a.example`) && Host(`b.a.example`)", "b.a.example"},
+        {"HostRegexp(`{any:.+}`)", "*"},
+        {"PathPrefix(`/`)", "*"},
+    };
+    struct arena mem = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        const char *text = arena_printf(&mem, STACK APP ROUTER("a.rule=%s"), cases[i][0]);
+
+        assert_string_equal(first_of(translate(text), "host"), cases[i][1]);
+    }
+    arena_deinit(&mem);
+}
+
+static void replicas_get_a_sticky_cookie(void **state)
+{
+    (void)state;
+    translate(STACK SITE
+              "    - traefik.http.services.a.loadbalancer.sticky.cookie.name=pin\n"
+              "    - traefik.http.services.a.loadbalancer.sticky.cookie.sameSite=Strict\n"
+              "    - traefik.http.services.a.loadbalancer.sticky.cookie.maxAge=60\n"
+              "    deploy: {replicas: 2}\n");
+    const struct mesh_sticky *sticky = &result.specs->mesh.sticky;
+
+    assert_true(sticky->enabled && bytes_equal_str(sticky->cookie, "pin"));
+    assert_int_equal(sticky->same_site, COOKIE_SAME_SITE_STRICT);
+    assert_int_equal(sticky->max_age_ms, 60000);
+}
+
+static void ignored_files_are_not_read(void **state)
+{
+    (void)state;
+    assert_non_null(
+        translate("x-kith: {traefik: {ignore_files: true}}\nservices:\n" PROVIDER("nas.yml") SITE));
+}
+
 static void what_may_protect_a_route_is_never_dropped(void **state)
 {
     static const char *const cases[][2] = {
@@ -206,7 +266,18 @@ static void what_may_protect_a_route_is_never_dropped(void **state)
         {STACK SITE "    x-kith: {ingress: b.example}\n", "under x-kith too"},
         {STACK APP ROUTER("a.rule=Host(`a.example`) && ClientIP(`::1`)"), "not by ClientIP"},
         {STACK APP ROUTER("a.rule=Host(`a.example`) && !Path(`/x`)"), "no negation"},
-        {STACK APP ROUTER("a.rule=Host(`a.example`) || Path(`/x`)"), "needs a host name"},
+        {STACK APP ROUTER("a.rule=HostRegexp(`^[0-9]+\\.a\\.example$$`)"), "list the names"},
+        {STACK APP ROUTER("a.rule=HostRegexp(`{sub:(a|b)}.a.example`)"), "list the names"},
+        {STACK APP ROUTER("a.rule=Host(`a*.a.example`)"), "whole first label"},
+        {WITH("basicauth.users=" ANN) ROUTER("a.priority=1") ROUTER("b.rule=PathPrefix(`/`)"),
+         "Traefik may prefer it"},
+        {STACK PROVIDER("mutual.toml") SITE ROUTER("a.tls=true"), "client certificates"},
+        {STACK PROVIDER("template.yml") SITE, "the template /template.yml"},
+        {STACK PROVIDER("nas.yml") SITE, "http.routers.nas.service cannot"},
+        {STACK PROXY("command: --providers.file.filename=/d.yml") SITE, "ignore_files"},
+        {"x-kith: {traefik: {project: ../edge}}\nservices:\n" SITE, "no Compose file at /edge"},
+        {"x-kith: {traefik: {project: base.yaml}}\nservices:\n" SITE,
+         "no service with Traefik's image"},
         {STACK APP ROUTER("a.rule=Host(`a.example`"),
          "compose.yaml:7:7: traefik.http.routers.a.rule cannot be translated: the rule is malformed"},
         {"x-kith: {traefik: {host: a}}\nservices:\n" SITE, "x-kith.traefik is true"},
@@ -228,6 +299,10 @@ int main(void)
         cmocka_unit_test(a_router_without_tls_serves_no_https),
         cmocka_unit_test(the_printed_model_has_the_routes),
         cmocka_unit_test(the_setting_supplies_what_the_file_lacks),
+        cmocka_unit_test(an_unseen_entry_point_may_redirect),
+        cmocka_unit_test(patterns_become_wildcards),
+        cmocka_unit_test(replicas_get_a_sticky_cookie),
+        cmocka_unit_test(ignored_files_are_not_read),
         cmocka_unit_test(what_may_protect_a_route_is_never_dropped),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
