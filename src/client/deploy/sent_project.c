@@ -235,16 +235,11 @@ static const char *skip_prefix(const char *text, const char *prefix)
 static const char *find_ignore_file(struct sent_project *p, const char *context,
                                     const char *dockerfile)
 {
-    const char *const prefixes[] = {dockerfile, arena_printf(p->c->mem, "%s/", context)};
+    const char *const *path = dockerignore_list_files(context, dockerfile, p->c->mem);
 
-    for (unsigned i = dockerfile ? 0 : 2; i < 4; i++) {
-        const char *path =
-            arena_printf(p->c->mem, "%s.%signore", prefixes[i / 2], i % 2 ? "docker" : "container");
-
-        if (get_file_type(p, path) == COMPOSE_REGULAR)
-            return path;
-    }
-    return NULL;
+    while (*path && get_file_type(p, *path) != COMPOSE_REGULAR)
+        path++;
+    return *path;
 }
 
 /* A context lacks its ignored files, so it is kept apart from the mirror. */
