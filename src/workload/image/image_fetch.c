@@ -1,9 +1,9 @@
 #include "workload/image/image_fetch.h"
 
 #include "core/wire/image_reference.h"
-#include "core/wire/registry_login.h"
 #include "lib/os/clock.h"
 #include "lib/os/logfmt.h"
+#include "workload/image/image_inspect.h"
 #include "workload/runtime/images.h"
 #include "workload/runtime/rundir.h"
 
@@ -178,7 +178,7 @@ static int classify_result(struct fetch *f, struct tool *t, enum tool_outcome ou
     const char *message = logfmt_message(t->error_line);
     /* The advice comes first, because long messages are truncated in an instance's status. */
     fetch_report("cannot fetch %s%s%s: %s", f->label,
-                 registry_login_advice(message, image_reference_strip_login(f->reference), &f->mem),
+                 image_inspect_advice(message, image_reference_strip_login(f->reference), &f->mem),
                  fetch_peer_error(f), message);
     return is_transient(t) || t->status == FETCH_ELSEWHERE ? FETCH_HOST_ERROR : FETCH_INVALID;
 }

@@ -315,6 +315,13 @@ static void inspect_with_retries(struct inspection *group, size_t n, struct aren
     }
 }
 
+const char *image_inspect_advice(const char *error, struct bytes reference, struct arena *mem)
+{
+    if (strstr(error, "unsupported docker v2s2 media type"))
+        return "; skopeo rejects its mix of Docker and OCI media types, so pull it with Docker and send it with `kith push`";
+    return registry_login_advice(error, reference, mem);
+}
+
 static void inspect_group(struct inspection *group, size_t n, struct arena *mem, struct buf *why)
 {
     inspect_with_retries(group, n, mem);
@@ -323,7 +330,7 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
             continue;
         buf_printf(why, "cannot read the image " BYTES_FMT ": %.*s%s\n",
                    BYTES_ARG(run->image->reference), (int)strcspn(run->failure, "\n"), run->failure,
-                   registry_login_advice(run->failure, run->image->reference, mem));
+                   image_inspect_advice(run->failure, run->image->reference, mem));
     }
 }
 

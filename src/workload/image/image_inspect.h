@@ -20,4 +20,7 @@ bool image_inspect_digests(struct image_metadata *images, uint32_t count, unsign
 /* Fills in the facts from an image's configuration. Returns false if `config` is not JSON. */
 bool image_inspect_config(struct image_metadata *image, struct bytes config, struct arena *mem);
 
+/* Returns "; " and a remedy for this error of skopeo's, or "". */
+const char *image_inspect_advice(const char *error, struct bytes reference, struct arena *mem);
+
 #endif

@@ -304,6 +304,34 @@ def refused_lookups_are_explained(cluster):
     registry.shutdown()
 
 
+def mixed_media_types_are_explained(cluster):
+    """skopeo rejects a Docker manifest with OCI layers, which Docker pulls. The lookup and the pull both suggest a push."""
+    def descriptor(kind):
+        return {"mediaType": "application/vnd." + kind, "size": 2, "digest": "sha256:" + "0" * 64}
+
+    kind = "application/vnd.docker.distribution.manifest.v2+json"
+    manifest = json.dumps({"schemaVersion": 2, "mediaType": kind, "config": descriptor("docker.container.image.v1+json"),
+                           "layers": [descriptor("oci.image.layer.v1.tar+gzip")]}).encode()
+
+    class Handler(images.BusyHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.send_header("Content-Type", kind)
+            self.end_headers()
+            self.wfile.write(manifest)
+
+    w, registry = Workstation(cluster, "mixed"), images.Busy("127.0.0.1:0", "", 0)
+    registry.RequestHandlerClass = Handler
+    image = "127.0.0.1:%d/web:1" % registry.server_port
+    compose(w, image=image)
+    has(w.kith("deploy", status=1), "unsupported docker v2s2 media type", "send it with `kith push`")
+    apply(w, "mixed", image, count=0)
+    w.kith("scale", "mixed", "1")
+    wait("the advice", lambda: "send it with `kith push`" in w.kith("why", "mixed"), 60)
+    w.kith("rm", "mixed")
+    registry.shutdown()
+
+
 def standby_copies_follow_the_placement(cluster):
     """A replica that starts on one of two holders leaves one standby, so the third host fetches the image."""
     w = Workstation(cluster, "standby")
@@ -320,7 +348,7 @@ def main():
     with Cluster(3) as cluster:
         cluster.start("--image-size", "64MiB").wait_alive(60)
         steps = [deploy_ships_the_current_source, failed_builds_change_nothing, pushed_images_need_no_registry,
-                 buildah_accepts_what_docker_does, bad_images_are_refused, refused_lookups_are_explained,
+                 buildah_accepts_what_docker_does, bad_images_are_refused, refused_lookups_are_explained, mixed_media_types_are_explained,
                  new_services_get_the_defaults_of_their_image, standby_copies_follow_the_placement, a_redeploy_keeps_the_released_build]
         return story(*on(cluster, *(step for step in steps if step.__name__ in sys.argv[1:] or not sys.argv[1:])))
 
