@@ -35,6 +35,7 @@ ROWS = [
     "expiring tokens in `kith status` and in alerts | the {EXPIRING_TOKENS_MAX} that expire first. The status counts the others",
     "certificate orders in three hours | {ORDER_CLUSTER_MAX}",
     "certificates for new names in a week, without `run` on `cluster` | {ORDER_TEAM_MAX} for a set of roles, {ORDER_NON_ADMIN_MAX} in all",
+    "a Dockerfile or `.dockerignore`, unless BuildKit builds | {DOCKERFILE_MAX_BYTES:size}",
     "layers of an image | {IMAGES_LAYERS_MAX}",
     "tags of pushed images | {PUSHED_TAGS_MAX} for each owner",
     "volumes | {VOLUMES_MAX}, of which {COPIES_VOLUMES_MAX} with standby copies",

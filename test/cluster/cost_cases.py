@@ -185,6 +185,11 @@ PARSERS = {
                       ("variants", 50, lambda n: '{"manifests": [{"digest": "$"}]}\f{"manifests": [%s]}' % items(n, '{"platform": {}}')),
                       ("variables", 50, lambda n: '[{"Config": "%%", "Layers": []}]\f{"os": "linux", "architecture": "amd64", '
                        '"config": {"Env": [%s]}}' % items(n, '"K@=v"'))]},
+    "dockerfile": {WHOLE: BYTES + [("steps", 50, lambda n: "FROM a\n" + each(n, "ARG A@\nVOLUME /@\nCOPY --exclude=a b c\n") + "RUN a"),
+                                   ("stages", 50, lambda n: "FROM a AS s00000\n" + each(n, "FROM s^ AS s@\nCOPY --from=s^ a b\n")),
+                                   ("variables", 50, lambda n: each(n, "ARG A@=$A^\n") + "FROM a"),
+                                   ("continued lines", 200, lambda n: "FROM a\nRUN " + "--mount=target=/a \\\n" * n + "a"),
+                                   ("open here-documents", 100, lambda n: "FROM a\n" + "RUN <<A\n" * n)]},
     "backup": {WHOLE: BYTES + prefixed("sftp:", BYTES) + [("lines", 50, lambda n: "# a comment\nnas key\n" * n)]},
     "lego": {WHOLE: BYTES},
     "wal": {WHOLE: BYTES},

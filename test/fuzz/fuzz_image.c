@@ -1,14 +1,12 @@
 /*
  * The JSON files of an OCI layout or of `docker save`, as `kith push` reads them. What is accepted names only files
- * inside the directory, and a host reads the same image from its description. The input is also tried as a name,
- * and as a Dockerfile.
+ * inside the directory, and a host reads the same image from its description. The input is also tried as a name.
  *
  * A form feed separates the files. The first is manifest.json if it begins with [, and else index.json. The others are
  * blobs. In each file, the first $ stands for the digest of the next one, and the first % for its path.
  */
 #include "core/wire/image_reference.h"
 #include "core/wire/registry_login.h"
-#include "workload/image/image_builder.h"
 #include "workload/image/image_files.h"
 
 #include <fcntl.h>
@@ -117,7 +115,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct image_description description;
 
     (void)image_description_read(&description, input, &w.mem, &w.why);
-    (void)image_builder_mounts_files(input);
     read_name(input, &w.mem);
     read_directory(&w, arena_str(&w.mem, input));
     image_work_deinit(&w);

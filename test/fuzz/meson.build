@@ -37,6 +37,7 @@ fuzz_targets += {'json_exact': [kith_jsonschema_dep]}
 fuzz_targets += {'earn': [kith_earn_dep]}
 fuzz_targets += {'remote': [kith_admin_dep]}
 fuzz_targets += {'image': [kith_image_dep]}
+fuzz_targets += {'dockerfile': [kith_image_dep]}
 fuzz_targets += {'rules': [kith_bus_rules_dep], 'rule_run': [kith_bus_rules_dep]}
 fuzz_targets += {'compose': [kith_compose_dep], 'traefik_rule': [kith_compose_dep], 'toml': [kith_compose_dep]}
 fuzz_targets += {'network': [kith_network_dep, kith_runtime_dep]}

@@ -85,12 +85,6 @@ int build_sandbox_lock_stack(const struct build_sandbox *s, const char *stack)
     return KITH_DONE;
 }
 
-static void remove_tree(const char *path)
-{
-    (void)spawn_run(&(struct spawn_plan){
-        .argv = (const char *[]){"rm", "-rf", "--one-file-system", "--", path, NULL}});
-}
-
 /* Removes the directories of supervisors that were killed. */
 static void sweep_directories(const struct build_sandbox *s)
 {
@@ -105,7 +99,7 @@ static void sweep_directories(const struct build_sandbox *s)
             continue;
         if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
             confine_sweep("", e->d_name);
-            remove_tree(arena_printf(s->mem, "%s/%s", s->base, e->d_name));
+            build_cache_remove_tree(arena_printf(s->mem, "%s/%s", s->base, e->d_name));
         }
         close(fd);
     }
@@ -152,8 +146,9 @@ static void lower_priority(void)
     (void)setpriority(PRIO_PROCESS, 0, BUILD_NICENESS);
 }
 
-int build_sandbox_acquire_builder(const struct build_sandbox *s)
+int build_sandbox_acquire_builder(const struct build_sandbox *s, const char *stack)
 {
+    const struct build_cache cache = {s->base, s->directory, s->mem};
     char program[PATH_MAX];
 
     if (!spawn_find_program(program, sizeof(program), "buildah"))
@@ -166,38 +161,18 @@ int build_sandbox_acquire_builder(const struct build_sandbox *s)
     if (!set_lock(s, F_OFD_SETLKW, F_WRLCK, LOCK_BUILDER) || confine_enter(&s->group))
         return kith_failed("cannot prepare the build: %s", strerror(errno));
     lower_priority();
-    const char *conf = arena_printf(
-        s->mem,
-        "[storage]\ndriver = 'overlay'\ngraphroot = '''%s/cache'''\nrunroot = '''%s/run'''\n"
-        "[storage.options.overlay]\nskip_mount_home = 'true'\n",
-        s->base, s->directory);
-    int error = -file_write(storage_conf_path(s), bytes_str(conf), 0600);
+    int error = build_cache_write_storage_conf(&cache, storage_conf_path(s), BUILD_CACHE_STORE);
 
-    return error ? kith_failed("cannot write in %s: %s", s->directory, strerror(error)) : KITH_DONE;
+    if (!error)
+        error = build_cache_attach_mounts(&cache, stack);
+    return error ? kith_failed("cannot write in %s: %s", s->base, strerror(error)) : KITH_DONE;
 }
 
 void build_sandbox_release_builder(const struct build_sandbox *s)
 {
-    const char *cache = arena_printf(s->mem, "%s/cache", s->base);
-    /* A killed build leaves its working containers, with the files that it has copied. */
-    struct spawn_plan remove_containers = {.argv = (const char *[]){"buildah", "rm", "--all", NULL},
-                                           .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
-                                           .fds_n = 3};
-
     if (access(storage_conf_path(s), F_OK) != 0)
         return;
-    const char *reason =
-        spawn_run(&remove_containers).status                       ? "buildah cannot clean it"
-        : disk_measure_tree(cache).allocated > s->cache_bytes      ? "it exceeds --build-cache"
-        : !disk_has_space(disk_measure(s->base), DISK_RESERVE_MAX) ? "the disk is nearly full"
-                                                                   : NULL;
-
-    /* buildah does not record when a layer was last used. The rename keeps an interrupted removal from leaving half a
-     * store. */
-    if (reason && rename(cache, arena_printf(s->mem, "%s/cache", s->directory)) == 0) {
-        kith_progress("note: emptied the build cache of this host, because %s", reason);
-        remove_tree(arena_printf(s->mem, "%s/cache", s->directory));
-    }
+    build_cache_trim(&(struct build_cache){s->base, s->directory, s->mem}, s->cache_bytes);
     unlink(storage_conf_path(s));
     (void)set_lock(s, F_OFD_SETLK, F_UNLCK, LOCK_BUILDER);
 }
@@ -335,7 +310,7 @@ bool build_sandbox_enter(struct build_sandbox *s, int *ret_status)
     if (set_lock(s, F_OFD_SETLKW, F_WRLCK, LOCK_DIRECTORIES))
         sweep_directories(s);
     close(s->locks_fd);
-    remove_tree(s->directory);
+    build_cache_remove_tree(s->directory);
     close(s->directory_fd);
     if (signals >= 0)
         close(signals);

@@ -8,20 +8,21 @@
  * the namespace after a signal, when the output is closed, or when memory or disk space run out. It then cleans up.
  *
  *     BASE/build-XXXXXX/   the files of one deploy, locked while it runs
- *     BASE/cache/          buildah's store
  *     BASE/locks           one byte for the builder, and one for each stack
+ *
+ * build_cache.h has the other directories.
  *
  * Functions that return an int return an exit status, and have reported any error on stderr.
  */
+#include "client/deploy/build_cache.h"
 #include "workload/runtime/confine.h"
-
-#define BUILD_CACHE_DEFAULT_BYTES (UINT64_C(10) << 30)
 
 /* The caller sets the first group of members, and zeroes the rest. */
 struct build_sandbox {
     const char *base;
     uint64_t memory_bytes; /* 0: no limit */
     uint64_t cache_bytes;
+    const char *builder_image; /* see builder_image.h; NULL: the default */
     struct arena *mem;
 
     const char *directory; /* for the files of this deploy */
@@ -40,8 +41,9 @@ bool build_sandbox_enter(struct build_sandbox *s, int *ret_status);
 /* Fails if another sandbox deploys this stack. */
 int build_sandbox_lock_stack(const struct build_sandbox *s, const char *stack);
 
-/* Waits until no other sandbox builds, and applies the memory limit to this process and its children. */
-int build_sandbox_acquire_builder(const struct build_sandbox *s);
+/* Waits until no other sandbox builds, and applies the memory limit to this process and its children. Builds
+ * then have the cache mounts of `stack`. */
+int build_sandbox_acquire_builder(const struct build_sandbox *s, const char *stack);
 /* Trims the cache, so call it after the images are pushed. Does nothing unless the builder was acquired. */
 void build_sandbox_release_builder(const struct build_sandbox *s);
 

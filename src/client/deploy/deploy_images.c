@@ -1,13 +1,23 @@
 #include "client/deploy/deploy_images.h"
 
+#include "client/deploy/builder_image.h"
 #include "core/wire/image_reference.h"
 #include "formats/compose/deployment.h"
+#include "workload/image/image_recipe.h"
 
 #include <string.h>
 
 struct built_image {
+    struct image_recipe recipe;
+    struct image_builder builder;
+    const struct image_gap *gaps; /* those of `builder` */
     struct image_local image;
     struct bytes reference;
+};
+
+struct builders {
+    struct image_builder own, from_image;
+    bool has_tried_image, has_image;
 };
 
 struct lookup {
@@ -49,62 +59,189 @@ static void assume_last_build(struct deploy_images *d, const struct lookup *l,
         use_image(d, l, build, (struct image_metadata){.digest = bytes_str(COMPOSE_UNBUILT)});
 }
 
-static bool build_image(struct deploy_images *d, const struct lookup *l,
-                        const struct image_builder *builder, const struct compose_build *build)
+/* ---- choosing the builder ---- */
+
+static bool can_image_help(const struct deploy_images *d, const struct image_gap *gaps)
+{
+    const char *image = d->sandbox ? d->sandbox->builder_image : BUILDER_IMAGE_NONE;
+    unsigned newest = image ? BUILDER_BUILDKIT - 1 : IMAGE_GAPS_NEWEST;
+
+    if (image && strcmp(image, BUILDER_IMAGE_NONE) == 0)
+        return false;
+    while (gaps && gaps->since > newest)
+        gaps = gaps->next;
+    return gaps != NULL;
+}
+
+static bool open_builder_image(struct deploy_images *d, struct builders *all)
+{
+    const char *image =
+        d->sandbox->builder_image ? d->sandbox->builder_image : BUILDER_IMAGE_DEFAULT;
+
+    if (all->has_tried_image)
+        return all->has_image;
+    all->has_tried_image = true;
+    all->has_image = builder_image_open(&all->from_image, &d->work, d->sandbox, image);
+    if (!all->has_image)
+        kith_progress("warning: cannot use the builder image %s: %s", image,
+                      buf_cstr(&d->work.why));
+    return all->has_image;
+}
+
+static void select_builder(struct deploy_images *d, struct built_image *built,
+                           const struct image_builder *builder)
+{
+    built->builder = *builder;
+    d->work.launcher = builder->launcher;
+    built->gaps = image_recipe_find_gaps(&built->recipe, &d->work, builder);
+}
+
+/* Each service has its own builder, so that its image does not depend on which others are deployed with it. */
+static void choose_builder(struct deploy_images *d, struct builders *all, struct built_image *built)
+{
+    select_builder(d, built, &all->own);
+    if (can_image_help(d, built->gaps) && open_builder_image(d, all) &&
+        all->from_image.version > all->own.version)
+        select_builder(d, built, &all->from_image);
+}
+
+static const char *describe_gap(const struct built_image *built, const struct image_gap *gap,
+                                struct arena *mem)
+{
+    const struct image_builder newer = {.kind = BUILDER_BUILDAH, .version = gap->since};
+    bool names_version = built->builder.kind != BUILDER_DOCKER && gap->since <= IMAGE_GAPS_NEWEST;
+
+    return arena_printf(
+        mem, "%s: %s:%u: %s does not support %s%s: %s", built->recipe.build->service,
+        built->recipe.file_name, gap->line, image_builder_describe(&built->builder, mem),
+        gap->feature,
+        names_version ? arena_printf(mem, " (%s does)", image_builder_describe(&newer, mem)) : "",
+        gap->remedy);
+}
+
+/* Refuses what is certain to fail or differ, and warns of the rest unless `known` has it. */
+static bool report_gaps(struct deploy_images *d, const struct built_image *built,
+                        const struct image_gap *known)
+{
+    struct image_work *w = &d->work;
+    const char *refusals = "";
+
+    for (const struct image_gap *gap = built->gaps; gap; gap = gap->next) {
+        const char *text = describe_gap(built, gap, &w->mem);
+
+        if (known && known->feature == gap->feature)
+            known = known->next;
+        else if (gap->is_certain && !built->recipe.build->ignores_syntax)
+            refusals = arena_printf(&w->mem, "%s%s\n", refusals, text);
+        else
+            kith_progress("warning: %s", text);
+    }
+    return !*refusals ||
+           image_work_fail(
+               w,
+               "%sChange the Dockerfile, or build with Docker and its buildx plugin, or %s. --ignore " COMPOSE_BUILD_SYNTAX
+               " tries the build anyway",
+               refusals,
+               d->sandbox ? "name an image of a newer buildah with --builder-image"
+                          : "on a host with --builder host");
+}
+
+/* ---- building ---- */
+
+/* The value is not shown, because that of a remote cache may contain a token. */
+static void note_omitted_caches(struct image_work *w, const struct built_image *built)
+{
+    const struct compose_build *build = built->recipe.build;
+    const char *name = image_builder_name(built->builder.kind), *noted = "";
+
+    if (image_recipe_skips_cache(&built->recipe, w, &built->builder))
+        kith_progress(
+            "note: %s is built without the cache: %s would miss changes of here-documents, or of files that `RUN --mount` reads",
+            build->service, name);
+    for (const struct build_option *o = build->options; o; o = o->next) {
+        if (!image_builder_omits(&built->builder, o) || strcmp(o->key, noted) == 0)
+            continue;
+        kith_progress(
+            "note: %s: entries of %s with a tag or a type are omitted: %s accepts only a repository",
+            build->service, o->key, name);
+        noted = o->key;
+    }
+}
+
+static bool prepare_build(struct deploy_images *d, const struct lookup *l, struct builders *all,
+                          const struct compose_build *build)
 {
     struct image_work *w = &d->work;
     struct built_image *built = &d->built[d->built_n++];
     const char *platform = compose_build_platform(build, l->found.architecture, &w->mem);
 
-    kith_progress("building %s for %s with %s", build->service, platform,
-                  image_builder_name(builder->kind));
-    if (!image_local_build(&built->image, w, builder, build, platform))
+    if (!image_recipe_read(&built->recipe, w, &all->own, build, platform))
         return false;
-    built->reference = reference_of(l, build, &w->mem);
+    choose_builder(d, all, built);
+    if (*build->context != '/' && !built->recipe.file && built->builder.version != BUILDER_BUILDKIT)
+        kith_progress(
+            "warning: %s: a remote Dockerfile is not checked, and %s may build it differently from BuildKit",
+            build->service, image_builder_describe(&built->builder, &w->mem));
+    return image_builder_check(&built->builder, w, build) &&
+           report_gaps(d, built, /* known= */ NULL);
+}
+
+static bool run_build(struct image_work *w, struct built_image *built)
+{
+    note_omitted_caches(w, built);
+    kith_progress("building %s for %s with %s", built->recipe.build->service,
+                  built->recipe.platform, image_builder_describe(&built->builder, &w->mem));
+    w->launcher = built->builder.launcher;
+    return image_recipe_build(&built->image, w, &built->builder, &built->recipe);
+}
+
+/* The first build pulls the base images. Their volumes may call for a newer builder, and may be why it has failed. */
+static bool build_and_review(struct deploy_images *d, struct builders *all,
+                             struct built_image *built)
+{
+    struct image_work *w = &d->work;
+    const struct image_gap *known = built->gaps;
+    bool ok = run_build(w, built);
+    const char *why = arena_str(&w->mem, buf_bytes(&w->why));
+
+    if (built->builder.launcher)
+        return ok;
+    choose_builder(d, all, built);
+    if (!report_gaps(d, built, known))
+        return false;
+    return built->builder.launcher ? run_build(w, built) : ok || image_work_fail(w, "%s", why);
+}
+
+static bool build_image(struct deploy_images *d, const struct lookup *l, struct builders *all,
+                        struct built_image *built)
+{
+    const struct compose_build *build = built->recipe.build;
+
+    if (!build_and_review(d, all, built))
+        return false;
+    built->reference = reference_of(l, build, &d->work.mem);
     use_image(d, l, build, built->image.files.description.facts);
     pushing_note_architectures(&l->found, build->image,
                                built->image.files.description.architecture);
     return true;
 }
 
-/* The value is not shown, because that of a remote cache may contain a token. */
-static void note_omitted_caches(const struct image_builder *builder,
-                                const struct compose_build *build)
-{
-    const char *noted = "";
-
-    if (image_builder_has_unsafe_cache(builder, build))
-        kith_progress(
-            "note: %s is built without the cache: %s would miss changes of files that `RUN --mount` reads",
-            build->service, image_builder_name(builder->kind));
-    for (const struct build_option *o = build->options; o; o = o->next) {
-        if (!image_builder_omits(builder, o) || strcmp(o->key, noted) == 0)
-            continue;
-        kith_progress(
-            "note: %s: entries of %s with a tag or a type are omitted: %s accepts only a repository",
-            build->service, o->key, image_builder_name(builder->kind));
-        noted = o->key;
-    }
-}
-
 static int build_all(struct deploy_images *d, const struct lookup *l,
                      const struct compose_build *builds)
 {
     enum builder_kind wanted;
-    struct image_builder builder;
+    struct builders all = {0};
     int status = pushing_parse_builder(d->builder, &wanted);
 
     if (status != KITH_DONE)
         return status;
-    bool ok = image_builder_find(&builder, &d->work, wanted);
+    bool ok = image_builder_find(&all.own, &d->work, wanted);
 
-    for (const struct compose_build *b = builds; ok && b; b = b->next) {
-        note_omitted_caches(&builder, b);
-        ok = image_builder_check(&builder, &d->work, b);
-    }
     d->built = arena_array(&d->work.mem, l->request.names_n, sizeof(*d->built));
     for (const struct compose_build *b = builds; ok && b; b = b->next)
-        ok = build_image(d, l, &builder, b);
+        ok = prepare_build(d, l, &all, b);
+    for (uint32_t i = 0; ok && i < d->built_n; i++)
+        ok = build_image(d, l, &all, &d->built[i]);
     if (ok)
         return KITH_DONE;
     kith_print_file_errors(&d->work.why);
@@ -139,6 +276,7 @@ int deploy_images_push(struct connection *conn, struct deploy_images *d)
     uint64_t sent_bytes;
 
     for (uint32_t i = 0; i < d->built_n; i++) {
+        d->work.launcher = d->built[i].builder.launcher;
         if (pushing_send(conn, &d->work, &d->built[i].image, d->built[i].reference, &sent_bytes) !=
             KITH_DONE)
             return kith_failed("nothing was deployed");

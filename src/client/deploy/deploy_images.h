@@ -1,19 +1,22 @@
 #ifndef KITH_DEPLOY_DEPLOY_IMAGES_H
 #define KITH_DEPLOY_DEPLOY_IMAGES_H
 /*
- * Builds the images of a Compose project with the local builder, and pushes them.
+ * Builds the images of a Compose project with the local builder, and pushes them. A Dockerfile that the builder
+ * cannot build as BuildKit does is refused, or on a host gets the builder image (builder_image.h).
  *
  * Functions that return an int return an exit status, and have reported any error on stderr.
  */
+#include "client/deploy/build_sandbox.h"
 #include "client/deploy/pushing.h"
 #include "formats/compose/translate.h"
 
 struct built_image;
 
-/* The caller sets the first two members, zeroes the rest, and frees everything with image_work_deinit(&work). */
+/* The caller sets the first three members, zeroes the rest, and frees everything with image_work_deinit(&work). */
 struct deploy_images {
     const char *builder; /* see pushing_parse_builder() */
     bool dry_run;        /* build nothing, and assume the images of the last build */
+    const struct build_sandbox *sandbox; /* NULL: this is not a deploy on a host */
     struct image_work work;
     struct image_metadata *pushed; /* for struct compose_resolver */
     struct built_image *built;

@@ -11,7 +11,9 @@ kith_deploy = static_library(
     'kith_deploy',
     files(
         'archive_input.c',
+        'build_cache.c',
         'build_sandbox.c',
+        'builder_image.c',
         'deploy_images.c',
         'deploy_progress.c',
         'deploy_wait.c',

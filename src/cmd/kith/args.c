@@ -232,6 +232,8 @@ const struct flag args_flags[FLAG_COUNT] = {
          "limit of a build on a host, or 0 for none; default: 75 % of what is available"},
     [FLAG_BUILD_CACHE] = {"build-cache", 0, FLAG_TEXT, "BYTES",
                           "empty the host's build cache if it is larger; default: 10GiB"},
+    [FLAG_BUILDER_IMAGE] = {"builder-image", 0, FLAG_TEXT, "IMAGE",
+                            "image with a newer buildah, for a host whose own is too old; or none"},
     [FLAG_DEEP] = {"deep", 0, FLAG_SWITCH, NULL,
                    "test the whole cluster with a temporary stack instead"},
     [FLAG_SERVICE] = {"service", 0, FLAG_TEXT, "SERVICE",

@@ -168,6 +168,7 @@ enum flag_id {
     FLAG_COMMIT,
     FLAG_BUILD_MEMORY,
     FLAG_BUILD_CACHE,
+    FLAG_BUILDER_IMAGE,
     FLAG_ONE_COMMAND, /* each flag below names the only command that accepts it, and needs no bit */
     FLAG_ADDRESS = FLAG_ONE_COMMAND,
     FLAG_PROVIDER,

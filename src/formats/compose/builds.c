@@ -264,12 +264,14 @@ static void plan_build(struct translation *t, const struct tree *model, const ch
     const struct tree *text = tree_get(model, "dockerfile_inline");
     const char *context = tree_text(model, "context"), *file = tree_text(model, "dockerfile");
 
-    *build = (struct compose_build){.service = t->service->key,
-                                    .image = image,
-                                    .context = context,
-                                    .dockerfile_inline = text ? text->text : NULL,
-                                    .platforms = tree_get(model, "platforms"),
-                                    .platform = tree_text(t->service, "platform")};
+    *build =
+        (struct compose_build){.service = t->service->key,
+                               .image = image,
+                               .context = context,
+                               .dockerfile_inline = text ? text->text : NULL,
+                               .platforms = tree_get(model, "platforms"),
+                               .platform = tree_text(t->service, "platform"),
+                               .ignores_syntax = translation_is_ignored(t, COMPOSE_BUILD_SYNTAX)};
     if (text && *file)
         compose_error(t->c, text->key_at, "dockerfile and dockerfile_inline exclude each other");
     if (image_reference_is_pushed(bytes_str(image)) ||

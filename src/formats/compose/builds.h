@@ -38,6 +38,9 @@ enum compose_building {
     BUILDING_NEVER,
 };
 
+/* Not a key of a file. With --ignore, it lifts the refusal of what the builder does not support in a Dockerfile. */
+#define COMPOSE_BUILD_SYNTAX "build.syntax"
+
 struct build_option {
     const char *key;      /* the Compose key, such as "build.ssh" */
     const char *argument; /* --FLAG or --FLAG=VALUE */
@@ -54,6 +57,7 @@ struct compose_build {
     const char *platform;          /* of the service; may be empty */
     struct build_option *options;
     uint32_t options_n;
+    bool ignores_syntax;
     struct compose_build *next;
 };
 

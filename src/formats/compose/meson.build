@@ -49,6 +49,7 @@ kith_compose = static_library(
         'translate_routes.c',
         'translate_scheduling.c',
         'unseal.c',
+        'dockerfile.c',
         'dockerignore.c',
         'document.c',
     ),

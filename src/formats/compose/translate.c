@@ -437,7 +437,8 @@ static void check_options(struct translation *t)
     static const struct compose_at no_position;
 
     for (uint32_t i = 0; i < t->options->ignore.count; i++) {
-        if (!compose_key_exists(t->options->ignore.items[i]))
+        if (!compose_key_exists(t->options->ignore.items[i]) &&
+            strcmp(t->options->ignore.items[i], COMPOSE_BUILD_SYNTAX) != 0)
             compose_error(t->c, no_position,
                           "--ignore %s: there is no such key; see `kith compose keys`",
                           t->options->ignore.items[i]);

@@ -1,6 +1,6 @@
 #include "workload/image/image_builder.h"
 
-#include "lib/base/mem.h"
+#include "lib/base/ascii.h"
 #include "lib/os/file.h"
 #include "workload/runtime/architecture.h"
 
@@ -11,14 +11,14 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define BUILDKIT             "DOCKER_BUILDKIT"
-#define REGISTRIES_CONF      "CONTAINERS_REGISTRIES_CONF"
-#define SEARCH_KEY           "unqualified-search-registries"
-#define CONF_MAX_BYTES       (1 << 20)
-#define DOCKERFILE_MAX_BYTES (16 << 20)
-#define ID_MAX_BYTES         256
-#define FIXED_ARGUMENTS_MAX  18
-#define BUILDAH_ULIMIT       1048576
+#define BUILDKIT            "DOCKER_BUILDKIT"
+#define REGISTRIES_CONF     "CONTAINERS_REGISTRIES_CONF"
+#define SEARCH_KEY          "unqualified-search-registries"
+#define CONF_MAX_BYTES      (1 << 20)
+#define VERSION_PART_MAX    999
+#define ID_MAX_BYTES        256
+#define FIXED_ARGUMENTS_MAX 18
+#define BUILDAH_ULIMIT      1048576
 
 static const char *const names[] = {"docker", "podman", "buildah"};
 
@@ -34,6 +34,14 @@ bool image_builder_parse(enum builder_kind *ret, const char *name)
 const char *image_builder_name(enum builder_kind kind)
 {
     return kind < BUILDER_ANY ? names[kind] : "a builder";
+}
+
+const char *image_builder_describe(const struct image_builder *b, struct arena *mem)
+{
+    if (b->kind == BUILDER_DOCKER)
+        return b->version == BUILDER_CLASSIC ? "docker without BuildKit" : "docker";
+    return arena_printf(mem, "%sbuildah %u.%u", b->kind == BUILDER_PODMAN ? "podman's " : "",
+                        b->version / BUILDAH_VERSION(1, 0), b->version % BUILDAH_VERSION(1, 0));
 }
 
 /* ---- detection ---- */
@@ -61,12 +69,31 @@ static bool read_help(struct image_builder *b, struct image_work *w)
            (has_flag(b, "--iidfile") || image_work_fail(w, "%s cannot build", names[b->kind]));
 }
 
-static bool try_builder(struct image_builder *b, struct image_work *w)
+static bool read_buildah_version(struct image_builder *b, struct image_work *w)
+{
+    const char *const buildah[] = {"buildah", "--version", NULL};
+    const char *const podman[] = {"podman", "info", "--format={{.Host.BuildahVersion}}", NULL};
+    struct image_command c = {.argv = b->kind == BUILDER_PODMAN ? podman : buildah};
+    uint64_t major, minor;
+
+    if (!image_work_run(w, &c))
+        return false;
+    struct bytes text = bytes_str(c.printed + strcspn(c.printed, "0123456789"));
+    bool ok =
+        ascii_take_number(&text, VERSION_PART_MAX, &major) && bytes_starts(text, bytes_str("."));
+
+    text = ascii_trim(text, ".");
+    if (!ok || !ascii_take_number(&text, VERSION_PART_MAX, &minor))
+        return image_work_fail(w, "%s has no version of buildah in \"%s\"", names[b->kind],
+                               c.printed);
+    b->version = BUILDAH_VERSION((unsigned)major, (unsigned)minor);
+    return true;
+}
+
+static bool probe_docker(struct image_builder *b, struct image_work *w)
 {
     struct image_command version = {.argv = (const char *[]){"docker", "version", NULL}};
 
-    if (b->kind != BUILDER_DOCKER)
-        return read_help(b, w);
     if (!image_work_run(w, &version)) /* fails unless Docker's daemon is reachable */
         return false;
     if (strstr(version.printed, "Podman"))
@@ -79,6 +106,21 @@ static bool try_builder(struct image_builder *b, struct image_work *w)
     return read_help(b, w);
 }
 
+bool image_builder_probe(struct image_builder *ret, struct image_work *w, enum builder_kind kind)
+{
+    const char *isolation = getenv("BUILDAH_ISOLATION");
+
+    *ret = (struct image_builder){.kind = kind, .launcher = w->launcher};
+    if (kind != BUILDER_DOCKER) {
+        ret->uses_chroot = isolation && strcmp(isolation, "chroot") == 0;
+        return read_help(ret, w) && read_buildah_version(ret, w);
+    }
+    if (!probe_docker(ret, w))
+        return false;
+    ret->version = has_flag(ret, "--secret") ? BUILDER_BUILDKIT : BUILDER_CLASSIC;
+    return true;
+}
+
 bool image_builder_find(struct image_builder *ret, struct image_work *w, enum builder_kind wanted)
 {
     const char *reasons = "";
@@ -86,8 +128,7 @@ bool image_builder_find(struct image_builder *ret, struct image_work *w, enum bu
     for (enum builder_kind kind = BUILDER_DOCKER; kind < BUILDER_ANY; kind++) {
         if (wanted != BUILDER_ANY && wanted != kind)
             continue;
-        *ret = (struct image_builder){.kind = kind};
-        if (try_builder(ret, w))
+        if (image_builder_probe(ret, w, kind))
             return true;
         reasons = arena_printf(&w->mem, "%s\n  %s", reasons, buf_cstr(&w->why));
     }
@@ -95,63 +136,6 @@ bool image_builder_find(struct image_builder *ret, struct image_work *w, enum bu
         w,
         "`build` needs a builder that works on this machine:%s\nInstall one, such as with `apt install buildah`, build on a host with --builder host, or deploy with --no-build",
         reasons);
-}
-
-/* ---- the cache ---- */
-
-/* The default type is `bind`. */
-static bool is_file_mount(char *options)
-{
-    static const char *const others[] = {"type=cache", "type=secret", "type=ssh", "type=tmpfs"};
-    bool is_bind = true;
-
-    for (const char *option; (option = strsep(&options, ",\"'\\")) != NULL;) {
-        if (bytes_starts(bytes_str(option), bytes_str("from=")))
-            return true;
-        for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
-            is_bind = is_bind && strcmp(option, others[i]) != 0;
-    }
-    return is_bind;
-}
-
-bool image_builder_mounts_files(struct bytes dockerfile)
-{
-    const struct bytes flag = bytes_str("--mount=");
-    char *text = bytes_to_str(dockerfile), *rest = text;
-    bool found = false;
-
-    for (char *line; !found && (line = strsep(&rest, "\n")) != NULL;) {
-        if (line[strspn(line, " \t")] == '#')
-            continue;
-        for (char *word; !found && (word = strsep(&line, " \t\r")) != NULL;)
-            found = bytes_starts(bytes_str(word), flag) && is_file_mount(word + flag.len);
-    }
-    mem_free(text);
-    return found;
-}
-
-static bool read_dockerfile(struct buf *out, const struct compose_build *build)
-{
-    if (build->dockerfile_inline) {
-        buf_str(out, build->dockerfile_inline);
-        return true;
-    }
-    for (const struct build_option *o = build->options; o; o = o->next) {
-        if (bytes_starts(bytes_str(o->argument), bytes_str("--file=/")))
-            return file_read(out, o->argument + strlen("--file="), DOCKERFILE_MAX_BYTES) == 0;
-    }
-    return false;
-}
-
-bool image_builder_has_unsafe_cache(const struct image_builder *b,
-                                    const struct compose_build *build)
-{
-    struct buf text = {0};
-    bool is_unsafe = b->kind != BUILDER_DOCKER && (!read_dockerfile(&text, build) ||
-                                                   image_builder_mounts_files(buf_bytes(&text)));
-
-    buf_deinit(&text);
-    return is_unsafe;
 }
 
 /* ---- building ---- */
@@ -184,16 +168,6 @@ bool image_builder_check(const struct image_builder *b, struct image_work *w,
     return true;
 }
 
-static const char *write_temporary(struct image_work *w, const char *text)
-{
-    const char *path = image_work_new_path(w);
-    int error = path ? -file_write(path, bytes_str(text), 0600) : 0;
-
-    if (error)
-        image_work_fail(w, "cannot write %s: %s; set TMPDIR", path, strerror(error));
-    return error ? NULL : path;
-}
-
 /* The tables of version 1 count too, because they cannot be combined with the key. */
 static bool configures_search(char *conf)
 {
@@ -224,8 +198,9 @@ static const char *add_search_registry(struct image_work *w)
     if (r == -ENOENT)
         r = file_read(&conf, "/etc/containers/registries.conf", CONF_MAX_BYTES);
     if ((r == 0 || r == -ENOENT) && !configures_search(arena_str(&w->mem, buf_bytes(&conf))))
-        path = write_temporary(
-            w, arena_printf(&w->mem, SEARCH_KEY " = [\"docker.io\"]\n%s", buf_cstr(&conf)));
+        path = image_work_write_file(
+            w,
+            bytes_str(arena_printf(&w->mem, SEARCH_KEY " = [\"docker.io\"]\n%s", buf_cstr(&conf))));
     buf_deinit(&conf);
     return path ? arena_printf(&w->mem, REGISTRIES_CONF "=%s", path) : NULL;
 }
@@ -301,8 +276,9 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
     const char **variables = arena_array(&w->mem, build->options_n + 2, sizeof(*variables)),
                **variable = variables;
     const char *id_file = image_work_new_path(w);
-    const char *dockerfile =
-        build->dockerfile_inline ? write_temporary(w, build->dockerfile_inline) : "";
+    const char *dockerfile = build->dockerfile_inline
+                                 ? image_work_write_file(w, bytes_str(build->dockerfile_inline))
+                                 : "";
 
     if (!id_file || !dockerfile)
         return NULL;
@@ -320,7 +296,7 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
     *next++ = arena_printf(&w->mem, "--iidfile=%s", id_file);
     *next++ = platform_flag(b, platform, &w->mem);
     *next++ = arena_printf(&w->mem, "--tag=%s", build->image);
-    if (!cached || image_builder_has_unsafe_cache(b, build))
+    if (!cached)
         *next++ = "--no-cache";
     if (*dockerfile)
         *next++ = arena_printf(&w->mem, "--file=%s", dockerfile);

@@ -5,11 +5,21 @@
 #include "workload/image/image_work.h"
 
 #include <jansson.h>
+#include <limits.h>
 
 enum builder_kind { BUILDER_DOCKER, BUILDER_PODMAN, BUILDER_BUILDAH, BUILDER_ANY };
 
+/* Versions order the builders by what they support in a Dockerfile. podman has the version of its buildah. */
+#define BUILDAH_VERSION(major, minor) ((major)*1000u + (minor))
+#define BUILDER_CLASSIC               1u /* Docker without BuildKit */
+#define BUILDER_BUILDKIT              UINT_MAX
+
 struct image_builder {
     enum builder_kind kind;
+    unsigned version;
+    bool uses_chroot; /* instead of an OCI runtime, for RUN */
+    const struct image_launcher
+        *launcher;        /* must be w->launcher while the builder or its images are used */
     const char *help;     /* output of `build --help`, which lists the supported flags */
     const char *variable; /* NAME=VALUE for its environment, or NULL */
 };
@@ -18,6 +28,11 @@ struct image_builder {
 bool image_builder_parse(enum builder_kind *ret, const char *name);
 const char *image_builder_name(enum builder_kind kind);
 
+/* Returns a text such as "buildah 1.28". */
+const char *image_builder_describe(const struct image_builder *b, struct arena *mem);
+
+/* Checks that the builder works, and finds its version and flags. */
+bool image_builder_probe(struct image_builder *ret, struct image_work *w, enum builder_kind kind);
 /* Probes the wanted builder or, for BUILDER_ANY, finds the first that works. */
 bool image_builder_find(struct image_builder *ret, struct image_work *w, enum builder_kind wanted);
 
@@ -27,13 +42,6 @@ bool image_builder_omits(const struct image_builder *b, const struct build_optio
 /* Checks that the build context is accessible, and that the builder has a flag for each of the build's options. */
 bool image_builder_check(const struct image_builder *b, struct image_work *w,
                          const struct compose_build *build);
-
-/* Whether a Dockerfile may have a `RUN --mount` of files from a context or a stage. It errs towards true. */
-bool image_builder_mounts_files(struct bytes dockerfile);
-/* Whether the builder's cache could yield a stale image. podman and buildah leave mounted files out of their cache
- * keys. A Dockerfile that cannot be read here, as in a remote context, may have such mounts. */
-bool image_builder_has_unsafe_cache(const struct image_builder *b,
-                                    const struct compose_build *build);
 
 /* Returns the ID of the image. The builder's output goes to standard error. */
 const char *image_builder_build(const struct image_builder *b, struct image_work *w,

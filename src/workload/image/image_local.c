@@ -27,16 +27,6 @@ bool image_local_is_file(const char *source)
            (len > 4 && strcmp(source + len - 4, ".tar") == 0);
 }
 
-static const char *make_directory(struct image_work *w)
-{
-    const char *path = image_work_new_path(w);
-
-    if (!path || mkdir(path, 0700) == 0)
-        return path;
-    image_work_fail(w, "cannot create %s: %s; set TMPDIR", path, strerror(errno));
-    return NULL;
-}
-
 /* ---- opening ---- */
 
 static void alloc_packed_layers(struct image_local *image, struct image_work *w)
@@ -125,7 +115,7 @@ bool image_local_open_file(struct image_local *ret, struct image_work *w, const 
         *name++ = '\0';
     if (stat(path, &st) != 0)
         return image_work_fail(w, "cannot read %s: %s", path, strerror(errno));
-    const char *directory = S_ISDIR(st.st_mode) ? path : make_directory(w);
+    const char *directory = S_ISDIR(st.st_mode) ? path : image_work_make_directory(w);
     const char *const tar[] = {"tar", "--force-local", "-xf", path, "--no-same-owner",
                                "-C",  directory,       NULL};
 
@@ -214,7 +204,7 @@ bool image_local_pack(struct image_local *image, struct image_work *w, const uin
         return false;
     if (pack_without_export(image, w, &wanted))
         return true;
-    const char *directory = make_directory(w);
+    const char *directory = image_work_make_directory(w);
 
     if (!directory ||
         !image_builder_export(image->builder, w, image->id, d->architecture, directory,

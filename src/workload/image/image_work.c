@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -92,6 +94,26 @@ const char *image_work_new_path(struct image_work *w)
     return arena_printf(&w->mem, "%s/%u", w->directory, ++w->paths);
 }
 
+const char *image_work_make_directory(struct image_work *w)
+{
+    const char *path = image_work_new_path(w);
+
+    if (!path || mkdir(path, 0700) == 0)
+        return path;
+    image_work_fail(w, "cannot create %s: %s; set TMPDIR", path, strerror(errno));
+    return NULL;
+}
+
+const char *image_work_write_file(struct image_work *w, struct bytes content)
+{
+    const char *path = image_work_new_path(w);
+    int error = path ? -file_write(path, content, 0600) : 0;
+
+    if (error)
+        image_work_fail(w, "cannot write %s: %s; set TMPDIR", path, strerror(error));
+    return error ? NULL : path;
+}
+
 void image_work_deinit(struct image_work *w)
 {
     if (w->directory) {
@@ -106,7 +128,9 @@ void image_work_deinit(struct image_work *w)
 
 /* ---- programs ---- */
 
-static char **environment_with(const char *const *variables, struct arena *mem)
+/* `replacement` is NAME=VALUE, or NULL. */
+static char **environment_with(const char *const *variables, const char *replacement,
+                               struct arena *mem)
 {
     size_t own = 0, added = 0;
 
@@ -114,18 +138,44 @@ static char **environment_with(const char *const *variables, struct arena *mem)
         own++;
     while (variables && variables[added])
         added++;
-    char **all = arena_array(mem, own + added + 1, sizeof(*all));
+    char **all = arena_array(mem, own + added + 2, sizeof(*all)), **next = all;
 
-    memcpy(all, environ, own * sizeof(*all));
+    for (size_t i = 0; i < own; i++) {
+        if (!replacement || strncmp(environ[i], replacement, strcspn(replacement, "=") + 1) != 0)
+            *next++ = environ[i];
+    }
     for (size_t i = 0; i < added; i++)
-        all[own + i] = (char *)(uintptr_t)variables[i];
+        *next++ = (char *)(uintptr_t)variables[i];
+    *next = (char *)(uintptr_t)replacement;
     return all;
+}
+
+static void report_exec_failure(const void *arg)
+{
+    (void)arg;
+    dprintf(STDERR_FILENO, "cannot start it: %s\n", strerror(errno));
+}
+
+static struct spawn_plan make_plan(struct image_work *w, const struct image_command *c)
+{
+    const struct image_launcher *l = w->launcher;
+
+    if (!l || strcmp(*c->argv, l->program) != 0)
+        return (struct spawn_plan){
+            .argv = c->argv,
+            .env = environment_with(c->variables, /* replacement= */ NULL, &w->mem)};
+    return (struct spawn_plan){.argv = c->argv,
+                               .env = environment_with(c->variables, l->variable, &w->mem),
+                               .before_exec = l->before_exec,
+                               .exec_failed = report_exec_failure,
+                               .arg = l->arg};
 }
 
 /* Returns 0 or an errno. */
 static int spawn_command(pid_t *ret, const struct image_command *c, int out, int err,
-                         struct arena *mem)
+                         struct image_work *w)
 {
+    struct spawn_plan plan = make_plan(w, c);
     int input = c->input ? open(c->input, O_RDONLY | O_CLOEXEC) : SPAWN_NULL;
 
     if (input == -1)
@@ -135,12 +185,11 @@ static int spawn_command(pid_t *ret, const struct image_command *c, int out, int
                                   : out;
     int error = errno;
 
+    plan.fds[plan.fds_n++] = input;
+    plan.fds[plan.fds_n++] = output;
+    plan.fds[plan.fds_n++] = c->show_output ? SPAWN_INHERIT : err;
     if (output != -1)
-        error = spawn_start(
-            ret, &(struct spawn_plan){.argv = c->argv,
-                                      .env = environment_with(c->variables, mem),
-                                      .fds = {input, output, c->show_output ? SPAWN_INHERIT : err},
-                                      .fds_n = 3});
+        error = spawn_start(ret, &plan);
     if (c->input)
         close(input);
     if (c->output && output != -1)
@@ -169,7 +218,7 @@ bool image_work_run(struct image_work *w, struct image_command *c)
 {
     int out = memfd_create("out", MFD_CLOEXEC), err = memfd_create("err", MFD_CLOEXEC), status = -1;
     pid_t pid = 0;
-    int error = out < 0 || err < 0 ? errno : spawn_command(&pid, c, out, err, &w->mem);
+    int error = out < 0 || err < 0 ? errno : spawn_command(&pid, c, out, err, w);
 
     if (!error) {
         running = pid;

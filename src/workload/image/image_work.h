@@ -10,9 +10,18 @@
 #include "lib/base/arena.h"
 #include "lib/base/buf.h"
 
-struct image_work {                /* zero-initialize */
-    const char *interrupt_message; /* the line to print after such a signal; may be NULL */
-    const char *directory;         /* NULL: none was needed yet */
+/* Runs a program from somewhere else than this machine's PATH. */
+struct image_launcher {
+    const char *program;
+    const char *variable; /* NAME=VALUE for its environment */
+    void (*before_exec)(const void *arg);
+    const void *arg;
+};
+
+struct image_work {                        /* zero-initialize */
+    const char *interrupt_message;         /* the line to print after such a signal; may be NULL */
+    const char *directory;                 /* NULL: none was needed yet */
+    const struct image_launcher *launcher; /* for the following commands; may be NULL */
     unsigned paths;
     struct buf why;
     struct arena mem;
@@ -27,6 +36,9 @@ bool image_work_fail(struct image_work *w, const char *format, ...)
 /* Returns a new path in the temporary directory, which is below $TMPDIR or /var/tmp. On failure, returns NULL and
  * sets w->why. */
 const char *image_work_new_path(struct image_work *w);
+/* These also create it. */
+const char *image_work_make_directory(struct image_work *w);
+const char *image_work_write_file(struct image_work *w, struct bytes content);
 
 struct image_command {
     const char *const *argv; /* never given to a shell */

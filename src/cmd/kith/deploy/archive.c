@@ -45,7 +45,8 @@ static int deploy_through_host(struct kith *k, struct arena *mem)
 
 static int refuse_archive_flags(const struct kith *k)
 {
-    static const enum flag_id flags[] = {FLAG_ENV, FLAG_SIZE, FLAG_BUILD_MEMORY, FLAG_BUILD_CACHE};
+    static const enum flag_id flags[] = {FLAG_ENV, FLAG_SIZE, FLAG_BUILD_MEMORY, FLAG_BUILD_CACHE,
+                                         FLAG_BUILDER_IMAGE};
 
     for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
         if (args_has(&k->args, flags[i]))
@@ -116,6 +117,7 @@ static int read_flags(struct kith *k, struct archive_deploy *a)
         return kith_usage(
             k, "the input is a terminal: pipe a tar archive into it, and run ssh without -t");
     a->project.variables = (struct compose_list){k->args.list[FLAG_ENV], k->args.list_n[FLAG_ENV]};
+    a->sandbox.builder_image = k->args.text[FLAG_BUILDER_IMAGE];
     apply_host_config(&a->sandbox);
     return KITH_DONE;
 }

@@ -168,13 +168,15 @@ static int prepare_host_builds(struct deploy_state *d)
     struct archive_deploy *a = d->archive;
 
     d->images.builder = image_builder_name(BUILDER_BUILDAH);
+    d->images.sandbox = &a->sandbox;
     sent_project_report_unset(&a->project, &d->project);
     if (d->images.dry_run)
         return KITH_DONE;
     if (build_sandbox_lock_stack(&a->sandbox, d->project.name) ||
         sent_project_fetch_builds(&a->project, d->services.builds))
         return KITH_FAILED;
-    return d->services.builds ? build_sandbox_acquire_builder(&a->sandbox) : KITH_DONE;
+    return d->services.builds ? build_sandbox_acquire_builder(&a->sandbox, d->project.name)
+                              : KITH_DONE;
 }
 
 static int pack_local_files(struct kith *k, struct deploy_state *d)

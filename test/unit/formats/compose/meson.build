@@ -1,1 +1,1 @@
-unit_modules = ['bind_sources', 'builds', 'dockerignore', 'flat', 'replay', 'service_keys', 'toml', 'traefik', 'translate']
+unit_modules = ['bind_sources', 'builds', 'dockerfile', 'dockerignore', 'flat', 'replay', 'service_keys', 'toml', 'traefik', 'translate']

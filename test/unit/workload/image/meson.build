@@ -1,1 +1,1 @@
-unit_modules = ['image_store', 'image_tool', 'image_builder']
+unit_modules = ['image_store', 'image_tool', 'image_builder', 'image_gaps']

@@ -30,32 +30,9 @@ static void docker_saves_a_foreign_variant(void **state)
     image_work_deinit(&w);
 }
 
-static bool is_cached(enum builder_kind kind, const char *dockerfile)
-{
-    return !image_builder_has_unsafe_cache(
-        &(struct image_builder){.kind = kind},
-        &(struct compose_build){.dockerfile_inline = dockerfile});
-}
-
-static void mounted_files_disable_the_cache(void **state)
-{
-    (void)state;
-    assert_false(is_cached(BUILDER_BUILDAH, "RUN --mount=type=bind,target=/src make"));
-    assert_false(is_cached(BUILDER_PODMAN, "run --mount=target=/type=cache make"));
-    assert_false(
-        is_cached(BUILDER_PODMAN, "RUN --mount=type=ssh \\\r\n# why\n\t--mount=target=. make"));
-    assert_false(is_cached(BUILDER_PODMAN, "RUN --mount=type=cache,from=stage,target=/c make"));
-    assert_false(is_cached(BUILDER_PODMAN, /* in a remote context */ NULL));
-    assert_true(is_cached(BUILDER_DOCKER, "RUN --mount=type=bind,target=/src make"));
-    assert_true(is_cached(BUILDER_PODMAN,
-                          "RUN --mount=target=/c,type=cache --mount=type=secret,id=a make"));
-    assert_true(is_cached(BUILDER_PODMAN, " # RUN --mount=target=. make\nCOPY . ."));
-}
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(docker_saves_a_foreign_variant),
-                                       cmocka_unit_test(mounted_files_disable_the_cache)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(docker_saves_a_foreign_variant)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

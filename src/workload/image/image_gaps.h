@@ -1,0 +1,35 @@
+#ifndef KITH_IMAGE_IMAGE_GAPS_H
+#define KITH_IMAGE_IMAGE_GAPS_H
+/*
+ * Finds what a builder would not build as BuildKit does, even after image_rewrite.h. Only the stages that the target
+ * needs count.
+ *
+ * The versions are from buildah's changelog. test/cluster/stacks/long_dockerfiles.py checks them against the builders
+ * that it has.
+ */
+#include "formats/compose/dockerfile.h"
+#include "workload/image/image_builder.h"
+
+/* The newest buildah that is known here. A later one is left to report what it cannot parse. */
+#define IMAGE_GAPS_NEWEST BUILDAH_VERSION(1, 43)
+
+struct image_gap {
+    unsigned line;
+    const char *feature, *remedy;
+    unsigned since; /* the first version that has or may have the feature, up to BUILDER_BUILDKIT */
+    bool
+        is_certain; /* the build fails or differs. Otherwise that depends on what its commands do */
+    struct image_gap *next;
+};
+
+/* Returns the first use of each feature that the builder lacks, in the order of their lines. `base_has_volumes` has an
+ * entry for each stage. */
+const struct image_gap *image_gaps_find(const struct dockerfile *file,
+                                        const struct image_builder *builder,
+                                        const bool *base_has_volumes, struct arena *mem);
+
+/* Whether the builder's cache could miss a change, and yield a stale image. */
+bool image_gaps_has_unsafe_cache(const struct dockerfile *file, const struct image_builder *builder,
+                                 struct arena *mem);
+
+#endif
