@@ -159,7 +159,7 @@ folders = [
     # layer 9
     'api/consul', 'api/v1', 'api/ui', 'client/deploy', 'client/admin',
     # layer 10
-    'addons/bus', 'addons/earn/daemon',
+    'client/docker', 'addons/bus', 'addons/earn/daemon',
 ]
 foreach folder : folders
     if fs.exists('src' / folder / 'meson.build')

@@ -445,6 +445,78 @@ paths:
       security:
       - token: []
       - consul: []
+  /backups/{service}/files:
+    parameters:
+    - name: service
+      in: path
+      description: The full name of the service.
+      schema: {type: string}
+      required: true
+    get:
+      operationId: backupFiles
+      tags: [services]
+      summary: List a directory of a backup.
+      parameters:
+      - name: slot
+        in: query
+        description: 'Default: the first one.'
+        schema: {type: string}
+      - name: snapshot
+        in: query
+        description: 'Default: the newest one.'
+        schema: {type: string}
+      - name: path
+        in: query
+        description: The path in the container.
+        schema: {type: string}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/BackupFile'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /backups/{service}/files/restore:
+    parameters:
+    - name: service
+      in: path
+      description: The full name of the service.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: restoreBackupFile
+      tags: [services]
+      summary: Replace one file or directory with that of a backup.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                slot: {type: string, description: 'Default: the first one.'}
+                snapshot: {type: string, description: 'Default: the newest one.'}
+                at_ms: {type: integer, description: 'Use the newest backup up to this time, in milliseconds since 1970.'}
+                path: {type: string, description: The path in the container.}
+                to: {type: string, description: Restore it at this other path.}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /backups/{service}/restore:
     parameters:
     - name: service
@@ -5455,6 +5527,37 @@ paths:
       security:
       - token: []
       - consul: []
+  /volumes/{volume}/export:
+    parameters:
+    - name: volume
+      in: path
+      description: The name of the volume.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: exportVolume
+      tags: [services]
+      summary: Read the next part of a tar archive of a volume.
+      parameters:
+      - name: offset
+        in: query
+        description: The number of bytes received so far.
+        schema: {type: integer}
+      - name: id
+        in: query
+        description: A ULID that tells concurrent exports apart.
+        schema: {type: string}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The next part. An empty one ends the archive.
+          content:
+            application/octet-stream:
+              schema: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /volumes/{volume}/move:
     parameters:
     - name: volume
@@ -5966,6 +6069,16 @@ components:
           schema: {$ref: '#/components/schemas/Error'}
   schemas:
     Ulid: {type: string, pattern: '^[0-9A-HJKMNP-TV-Z]{26}$', description: 'A ULID: 26 characters of Crockford''s base32.'}
+    BackupFile:
+      type: object
+      properties:
+        name: {type: string}
+        type: {type: string, description: 'file, dir or symlink, or another type of restic.'}
+        mode: {type: string, description: In octal.}
+        uid: {type: integer}
+        gid: {type: integer}
+        bytes: {type: integer}
+        modified: {type: string, format: date-time}
     RetainedData:
       type: object
       properties:

@@ -111,6 +111,16 @@ components:
           schema: {$ref: '#/components/schemas/Error'}
   schemas:
     Ulid: {type: string, pattern: '^[0-9A-HJKMNP-TV-Z]{26}$', description: 'A ULID: 26 characters of Crockford''s base32.'}
+    BackupFile:
+      type: object
+      properties:
+        name: {type: string}
+        type: {type: string, description: 'file, dir or symlink, or another type of restic.'}
+        mode: {type: string, description: In octal.}
+        uid: {type: integer}
+        gid: {type: integer}
+        bytes: {type: integer}
+        modified: {type: string, format: date-time}
     RetainedData:
       type: object
       properties:

@@ -19,6 +19,7 @@ from bench_containers import containers  # noqa: E402
 from bench_data import NAMES as DATA_PARTS, data  # noqa: E402
 from bench_deploy import PARTS as DEPLOY_PARTS, deploy  # noqa: E402
 from bench_dns import dns  # noqa: E402
+from bench_docker_moves import docker_moves  # noqa: E402
 from bench_earn import earn  # noqa: E402
 from bench_failover import failover  # noqa: E402
 from bench_flags import flags  # noqa: E402
@@ -82,7 +83,7 @@ BENCHES = {"cluster": large_cluster, "data": data, "failover": of_kith(failover,
            "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": messages,
            "released": of_kith(released, 7), "rules": rules, "graph": graph, "stacks": stacks, "deploy": deploy, "logs": logs,
-           "ingress": ingress, "rivals": rivals, "instructions": instructions, "postgres": postgres}
+           "ingress": ingress, "rivals": rivals, "instructions": instructions, "postgres": postgres, "docker-moves": docker_moves}
 
 
 def words(known):
@@ -123,6 +124,7 @@ def options_of(arguments):
     parser.add_argument("--instances", type=instances, default=list(INSTANCES))
     parser.add_argument("--hosts", type=int, choices=range(10, 251), metavar="10..250")
     parser.add_argument("--idle-seconds", type=float)
+    parser.add_argument("--megabytes", type=int)
     parser.add_argument("--alone", action="store_true")
     parser.add_argument("--against", metavar="BUILD")
     options = parser.parse_args(arguments)

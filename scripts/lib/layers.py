@@ -18,7 +18,7 @@ LAYERS = {
     "daemon": 7, "sim": 7, "client/libkith": 7, "addons/profiler": 7, "client/remote": 7,
     "api/http": 8, "api/dns": 8, "workload/runner": 8, "workload/image": 8, "workload/storage": 8, "client/connection": 8, "client/diagnose": 8,
     "api/consul": 9, "api/v1": 9, "api/ui": 9, "client/deploy": 9, "client/admin": 9,
-    "addons/bus": 10, "addons/earn/daemon": 10,
+    "client/docker": 10, "addons/bus": 10, "addons/earn/daemon": 10,
     "cmd": 11,
 }
 

@@ -22,7 +22,7 @@ LIBRARIES = {
     "api/http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson", "msgpack", "zlib", "zstd", "zstd_errors"},
     "workload/image": {"curl", "jansson", "sodium", "zstd"},
     "workload/storage": {"jansson", "sodium"}, "client/remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
-    "client/deploy": {"sodium"},
+    "client/deploy": {"sodium"}, "client/docker": {"jansson"},
     "addons/bus": {"gnutls", "jansson", "sodium"}, "addons/earn/daemon": {"jansson", "sodium"},
     "cmd": {"sodium", "jansson"},
 }

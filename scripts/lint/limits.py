@@ -36,6 +36,7 @@ ROWS = [
     "certificate orders in three hours | {ORDER_CLUSTER_MAX}",
     "certificates for new names in a week, without `run` on `cluster` | {ORDER_TEAM_MAX} for a set of roles, {ORDER_NON_ADMIN_MAX} in all",
     "a Dockerfile or `.dockerignore`, unless BuildKit builds | {DOCKERFILE_MAX_BYTES:size}",
+    "entries of a directory in `kith backups files` | {BACKUP_FILE_LIST_FILES_MAX_ITEMS}",
     "layers of an image | {IMAGES_LAYERS_MAX}",
     "tags of pushed images | {PUSHED_TAGS_MAX} for each owner",
     "volumes | {VOLUMES_MAX}, of which {COPIES_VOLUMES_MAX} with standby copies",

@@ -27,7 +27,6 @@ FACILITIES = {
 # The reasons why a file uses a facility nevertheless. This list may only shrink.
 EXCEPTIONS = {
     ("src/cmd/kith/data/copy.c", "child processes"): "`kith cp` pipes the local tar into an exec session",
-    ("src/cmd/kith/data/volumes.c", "child processes"): "it asks the local Docker for the directory of a volume",
 }
 
 

@@ -125,7 +125,7 @@ kith_files = files(
     'kith/verbs_trust.c',
     'kith/verbs_volume.c',
 )
-kith_deps = [kith_admin_dep, kith_bus_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_deploy_dep, kith_image_dep, kith_metrics_forecast_dep, kith_api_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
+kith_deps = [kith_admin_dep, kith_bus_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_deploy_dep, kith_docker_dep, kith_image_dep, kith_metrics_forecast_dep, kith_api_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
 kith_parts_dep = declare_dependency(link_with: kith_parts, dependencies: kith_deps)

@@ -260,7 +260,7 @@ BODIES = [
     (JSON[:1], """POST /api/v1/members/:/drain, POST /api/v1/members/:/undrain, POST /api/v1/rebalance, PUT /api/v1/volumes/:,
      POST /api/v1/volumes/:/move, POST /api/v1/volumes/:/replace, POST /api/v1/volumes/:/promote, POST /api/v1/volumes/:/verify,
      POST /api/v1/volumes/:/snapshots, POST /api/v1/volumes/:/snapshots/:/restore,
-     POST /api/v1/volumes/:/ack, POST /api/v1/volumes/:/thaw,
+     POST /api/v1/volumes/:/ack, POST /api/v1/volumes/:/thaw, POST /api/v1/volumes/:/export, POST /api/v1/backups/:/files/restore,
      POST /api/v1/volumes/:/adopt, POST /api/v1/retained/:/restore, POST /api/v1/retained/:/export,
      POST /api/v1/jobs/:/run, POST /api/v1/services/:/move,
      POST /api/v1/services/:/scale, POST /api/v1/services/:/stop, POST /api/v1/services/:/start, POST /api/v1/services/:/restart,

@@ -9,7 +9,9 @@ from drivers.pebble import PROVIDER_PORT
 from page import scenario
 from projects import DATABASE, PROCESS, deploy, enter, expect_rows, write_rows
 
-DOCKER = '#!/bin/sh\ncase "$1 $2" in "volume ls") echo shop_db;; "volume inspect") echo "local 0 /root/pgdata";; esac\n'
+DOCKER = """#!/bin/sh
+case "$1 $2" in "volume ls") echo shop_db;; "volume inspect") echo '[{"Driver": "local", "Mountpoint": "/root/pgdata"}]';; esac
+"""
 MIGRATION = """services:
   migrate:
     image: postgres:16
@@ -277,3 +279,19 @@ def rehearsals(page, lab):
         expect_in("the report", without_varying(line), printed)
     expect_rows(page, "shop-db", "a@example.com")
     page.inline("kith operations", shows="rehearsal")
+
+
+@scenario("docs/guides/deploy/import-docker.md", servers=1, setup=False)
+def import_docker(page, _lab):
+    for start in ["kith import docker"] * 3 + ["kith import cancel"]:  # the lab's hosts have no Docker
+        page.delegate(start, "test/cluster/stacks/long_docker_import.py")
+
+
+@scenario("docs/guides/deploy/export-docker.md")
+def export_docker(page, lab):
+    for start in ("kith export docker", "kith export cancel"):
+        page.delegate(start, "test/cluster/stacks/long_docker_import.py")
+    lab.provide_images("postgres:16")
+    deploy(page, "wiki", DATABASE % "{}")
+    page.run("kith volume export")
+    page.await_output("tar -xOf rows.tar ./rows", "first")

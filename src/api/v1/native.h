@@ -73,6 +73,7 @@ void native_acknowledge_losses(struct exchange *x);
 void native_thaw_volume(struct exchange *x);
 void native_restore_retained(struct exchange *x);
 void native_export_retained(struct exchange *x);
+void native_export_volume(struct exchange *x);
 void native_discard_retained(struct exchange *x);
 void native_create_snapshot(struct exchange *x);
 void native_restore_snapshot(struct exchange *x);

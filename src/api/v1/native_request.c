@@ -245,6 +245,7 @@ static const struct {
     {WIRE_RTTS, {.first = "to"}},
     {WIRE_REGISTERED_ENDPOINTS, {.first = "name"}},
     {WIRE_BACKUP_LIST, {.first = "service", .second = "slot"}},
+    {WIRE_BACKUP_FILE_LIST, {.first = "name"}},
     {WIRE_SNAPSHOT_LIST, {.first = "time", .second = "id"}},
 };
 

@@ -138,6 +138,20 @@ void native_export_retained(struct exchange *x)
     send_data_action(x, DATA_ACTION_EXPORT);
 }
 
+void native_export_volume(struct exchange *x)
+{
+    struct manage_data request = {0};
+
+    if (!native_read_fields(x, &manage_data_struct, &request))
+        return;
+    request.action = DATA_ACTION_EXPORT;
+    request.name = x->match.args[0];
+    request.retained = (struct ulid){0};
+    if (!x->timeout_us)
+        x->timeout_us = NATIVE_TIMEOUT_MAX_US;
+    native_request(x, WIRE_MANAGE_DATA, &request, respond_with_part);
+}
+
 void native_discard_retained(struct exchange *x)
 {
     send_data_action(x, DATA_ACTION_DISCARD);

@@ -1,5 +1,6 @@
 #include "client/admin/retained_data.h"
 
+#include "client/admin/volume_changes.h"
 #include "lib/os/file.h"
 
 #include <errno.h>
@@ -39,11 +40,10 @@ int retained_data_change(struct connection *conn, const struct manage_data *requ
     return status;
 }
 
-static int write_archive(struct connection *conn, const struct ulid *id, int fd)
+static int write_archive(struct connection *conn, struct manage_data request, int fd)
 {
-    struct manage_data request = {
-        .id = connection_new_id(), .action = DATA_ACTION_EXPORT, .retained = *id};
-
+    request.id = connection_new_id();
+    request.action = DATA_ACTION_EXPORT;
     for (;; arena_reset(conn->mem)) {
         int status = KITH_DONE;
         const struct archive_part *part = connection_request_long(
@@ -57,16 +57,24 @@ static int write_archive(struct connection *conn, const struct ulid *id, int fd)
     }
 }
 
-int retained_data_export(struct connection *conn, const struct ulid *id, const char *path)
+int retained_data_export(struct connection *conn, const char *what, const char *path)
 {
+    struct manage_data request = {0};
+    int status = KITH_DONE;
+
+    /* A volume's name can look like an id. */
+    if (ulid_parse(&request.retained, bytes_str(what)) != 0 ||
+        volume_find(conn, bytes_str(what), &status))
+        request = (struct manage_data){.name = bytes_str(what)};
+    if (status != KITH_DONE)
+        return status;
     if (!path)
-        return write_archive(conn, id, STDOUT_FILENO);
+        return write_archive(conn, request, STDOUT_FILENO);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
     if (fd < 0)
         return kith_failed("cannot create %s: %s", path, strerror(errno));
-    int status = write_archive(conn, id, fd);
-
+    status = write_archive(conn, request, fd);
     if (status == KITH_DONE && fsync(fd) != 0)
         status = kith_failed("cannot write %s: %s", path, strerror(errno));
     close(fd);

@@ -12,7 +12,7 @@ bool retained_data_exist(struct connection *conn, const struct ulid *id);
 int retained_data_change(struct connection *conn, const struct manage_data *request);
 
 /* Writes a tar archive to a new file, which is removed after a failure, or to stdout if `path` is NULL. It resets
- * conn->mem. */
-int retained_data_export(struct connection *conn, const struct ulid *id, const char *path);
+ * conn->mem. `what` is the id of retained data, the name of a volume, or SERVICE/SLOT. */
+int retained_data_export(struct connection *conn, const char *what, const char *path);
 
 #endif

@@ -8,11 +8,12 @@
 #include <string.h>
 
 struct built_image {
-    struct image_recipe recipe;
+    struct image_recipe recipe; /* zero for an image that was only added */
     struct image_builder builder;
     const struct image_gap *gaps; /* those of `builder` */
     struct image_local image;
     struct bytes reference;
+    struct built_image *next;
 };
 
 struct builders {
@@ -57,6 +58,21 @@ static void assume_last_build(struct deploy_images *d, const struct lookup *l,
                                          : "lacks the settings of its image");
     if (i == l->request.names_n)
         use_image(d, l, build, (struct image_metadata){.digest = bytes_str(COMPOSE_UNBUILT)});
+}
+
+static struct built_image *append_image(struct deploy_images *d)
+{
+    struct built_image **end = &d->built;
+
+    while (*end)
+        end = &(*end)->next;
+    return *end = arena_alloc(&d->work.mem, sizeof(**end));
+}
+
+void deploy_images_add(struct deploy_images *d, const struct image_local *image,
+                       struct bytes reference)
+{
+    *append_image(d) = (struct built_image){.image = *image, .reference = reference};
 }
 
 /* ---- choosing the builder ---- */
@@ -172,7 +188,7 @@ static bool prepare_build(struct deploy_images *d, const struct lookup *l, struc
                           const struct compose_build *build)
 {
     struct image_work *w = &d->work;
-    struct built_image *built = &d->built[d->built_n++];
+    struct built_image *built = append_image(d);
     const char *platform = compose_build_platform(build, l->found.architecture, &w->mem);
 
     if (!image_recipe_read(&built->recipe, w, &all->own, build, platform))
@@ -237,11 +253,10 @@ static int build_all(struct deploy_images *d, const struct lookup *l,
         return status;
     bool ok = image_builder_find(&all.own, &d->work, wanted);
 
-    d->built = arena_array(&d->work.mem, l->request.names_n, sizeof(*d->built));
     for (const struct compose_build *b = builds; ok && b; b = b->next)
         ok = prepare_build(d, l, &all, b);
-    for (uint32_t i = 0; ok && i < d->built_n; i++)
-        ok = build_image(d, l, &all, &d->built[i]);
+    for (struct built_image *b = d->built; ok && b; b = b->next)
+        ok = !b->recipe.build || build_image(d, l, &all, b);
     if (ok)
         return KITH_DONE;
     kith_print_file_errors(&d->work.why);
@@ -275,10 +290,9 @@ int deploy_images_push(struct connection *conn, struct deploy_images *d)
 {
     uint64_t sent_bytes;
 
-    for (uint32_t i = 0; i < d->built_n; i++) {
-        d->work.launcher = d->built[i].builder.launcher;
-        if (pushing_send(conn, &d->work, &d->built[i].image, d->built[i].reference, &sent_bytes) !=
-            KITH_DONE)
+    for (struct built_image *b = d->built; b; b = b->next) {
+        d->work.launcher = b->builder.launcher;
+        if (pushing_send(conn, &d->work, &b->image, b->reference, &sent_bytes) != KITH_DONE)
             return kith_failed("nothing was deployed");
     }
     return KITH_DONE;

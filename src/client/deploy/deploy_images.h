@@ -20,14 +20,17 @@ struct deploy_images {
     struct image_work work;
     struct image_metadata *pushed; /* for struct compose_resolver */
     struct built_image *built;
-    uint32_t built_n;
 };
 
 /* Looks up the pushed images, and runs the builds. The cluster is not changed. */
 int deploy_images_build(struct connection *conn, struct deploy_images *d, struct bytes stack,
                         const struct translated *services);
 
-/* Pushes what was built. */
+/* Adds an image that was opened with d->work. `reference` is borrowed. */
+void deploy_images_add(struct deploy_images *d, const struct image_local *image,
+                       struct bytes reference);
+
+/* Pushes what was built or added. */
 int deploy_images_push(struct connection *conn, struct deploy_images *d);
 
 #endif

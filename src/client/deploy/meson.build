@@ -18,7 +18,6 @@ kith_deploy = static_library(
         'deploy_progress.c',
         'deploy_wait.c',
         'digests.c',
-        'docker_volumes.c',
         'local_program.c',
         'local_project.c',
         'mount_survey.c',

@@ -19,12 +19,13 @@
 #define COPIES_TIMEOUT_MS 60000
 #define PROGRESS_US       (5 * KITH_SEC)
 
-enum packing { PACKING_DIRECTORY, PACKING_FILE, PACKING_IMPORT, PACKING_NONE };
+enum packing { PACKING_DIRECTORY, PACKING_FILE, PACKING_NONE };
 
 struct upload {
     struct upload *next;
     const char *path;
     enum packing packing;
+    bool keeps_times;     /* and extended attributes */
     int archive_fd;       /* the ready-made archive, for PACKING_NONE */
     struct put_blob blob; /* without offset and data */
     /* borrowed; NULL for a non-seed, and after upload_keep_seeds() */
@@ -61,7 +62,7 @@ static int start_tar(struct local_program *ret, struct upload *u)
         *next++ = "--no-wildcards";
         next = mempcpy(next, u->excludes, u->excludes_n * sizeof(*next));
     }
-    if (u->packing == PACKING_IMPORT) {
+    if (u->keeps_times) {
         *next++ = "--format=posix";
         *next++ = "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime";
         *next++ = "--xattrs";
@@ -197,8 +198,9 @@ static const struct upload *find_packed(const struct upload *like)
 {
     const struct upload *u = like->next;
 
-    while (u && !(u->packing == like->packing && u->blob.transient == like->blob.transient &&
-                  u->blob.digest.len && strcmp(u->path, like->path) == 0))
+    while (u && !(u->packing == like->packing && u->keeps_times == like->keeps_times &&
+                  u->blob.transient == like->blob.transient && u->blob.digest.len &&
+                  strcmp(u->path, like->path) == 0))
         u = u->next;
     return u;
 }
@@ -311,7 +313,7 @@ static int open_source(struct upload *u)
     else if (isatty(fd))
         status = kith_failed("%s is a terminal: pipe a tar archive into it", u->path);
     else if (S_ISDIR(st.st_mode) && !is_input)
-        u->packing = PACKING_IMPORT;
+        u->packing = PACKING_DIRECTORY;
     else if (S_ISREG(st.st_mode))
         u->archive_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     else
@@ -321,13 +323,16 @@ static int open_source(struct upload *u)
     return status;
 }
 
-int upload_import(struct upload_set *set, const char *source, struct bytes stack,
+int upload_import(struct upload_set *set, const char *source, bool is_content, struct bytes stack,
                   struct bytes *ret_digest)
 {
-    struct upload *u = add_upload(set, source);
+    char real[PATH_MAX];
+    struct upload *u = add_upload(set, is_content && realpath(source, real) ? real : source);
 
     u->blob = (struct put_blob){.transient = true, .stack = arena_bytes(&u->mem, stack)};
-    if (open_source(u) != KITH_DONE || compute_digest(u) != KITH_DONE)
+    u->keeps_times = true;
+    u->packing = PACKING_FILE;
+    if ((!is_content && open_source(u) != KITH_DONE) || compute_digest(u) != KITH_DONE)
         return KITH_FAILED;
     *ret_digest = u->blob.digest;
     return KITH_DONE;

@@ -36,8 +36,9 @@ int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *p
  * lists in `mem`. */
 int upload_service_file(struct upload_set *set, struct service_file *file, struct arena *mem);
 
-/* For a new volume: a directory with owners, modes and times, a tar archive, or "-" for one on standard input. */
-int upload_import(struct upload_set *set, const char *source, struct bytes stack,
+/* For a new volume: a directory with owners, modes and times, a tar archive, or "-" for one on standard input. With
+ * `is_content`, it is a regular file that becomes the volume's only one. */
+int upload_import(struct upload_set *set, const char *source, bool is_content, struct bytes stack,
                   struct bytes *ret_digest);
 
 /* Marks a seed from upload_mount() to be copied into its volume, if the volume exists. A seed is a volume's initial

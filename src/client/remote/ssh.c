@@ -116,12 +116,8 @@ static int start_ssh(pid_t *ret, const struct command_line *c, int input, int ou
 }
 
 /* Completes the command line with the target. */
-static struct ssh_session spawn_session(struct command_line *c, const struct ssh_target *t,
-                                        const char *command, int input)
+static void add_destination(struct command_line *c, const struct ssh_target *t, const char *command)
 {
-    struct ssh_session s = {.pid = -1, .fd = -1, .errors = memfd_create("ssh", MFD_CLOEXEC)};
-    int pair[2];
-
     if (t->user)
         add_option(c, "-l", t->user);
     if (t->port)
@@ -130,6 +126,15 @@ static struct ssh_session spawn_session(struct command_line *c, const struct ssh
         add_option(c, "-S", t->control_path);
     add_option(c, "--", t->host);
     add_option(c, command, NULL);
+}
+
+static struct ssh_session spawn_session(struct command_line *c, const struct ssh_target *t,
+                                        const char *command, int input)
+{
+    struct ssh_session s = {.pid = -1, .fd = -1, .errors = memfd_create("ssh", MFD_CLOEXEC)};
+    int pair[2];
+
+    add_destination(c, t, command);
     if (s.errors >= 0 && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0) {
         errno = start_ssh(&s.pid, c, input >= 0 ? input : pair[1], pair[1], s.errors);
         s.fd = pair[0];
@@ -193,6 +198,20 @@ struct ssh_session ssh_start(struct ssh_target *t, const char *command, int inpu
     struct command_line c = session_options(t, /* listens= */ false);
 
     return spawn_session(&c, t, command, input);
+}
+
+int ssh_run_attached(struct ssh_target *t, const char *command, struct bytes input)
+{
+    struct command_line c = session_options(t, /* listens= */ false);
+    int fd = spawn_create_memfd(input), status = -1;
+    pid_t pid;
+
+    add_destination(&c, t, command);
+    if (fd >= 0 && start_ssh(&pid, &c, fd, STDOUT_FILENO, STDERR_FILENO) == 0)
+        status = spawn_wait(pid);
+    if (fd >= 0)
+        close(fd);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : SSH_FAILED;
 }
 
 int ssh_forward(struct ssh_target *t, const char *host, const char *port)

@@ -45,6 +45,9 @@ struct ssh_session {
 /* `input` replaces the socket as standard input, unless it is -1. A failure to start shows in ssh_finish(). */
 struct ssh_session ssh_start(struct ssh_target *t, const char *command, int input);
 
+/* Runs a command with this process's standard output and error, and returns its exit status. */
+int ssh_run_attached(struct ssh_target *t, const char *command, struct bytes input);
+
 /* Returns a non-blocking socket to a TCP address, forwarded through the target, or -1. ssh exits when the socket is
  * closed. */
 int ssh_forward(struct ssh_target *t, const char *host, const char *port);

@@ -170,7 +170,7 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_GATEWAY] = {"gateway", 0, FLAG_LIST, "ADDR",
                       "where the other cluster reaches this one, HOST[:PORT]; may be repeated"},
     [FLAG_AS] = {"as", 0, FLAG_TEXT, "NAME",
-                 "the name that the other cluster, or the image, gets here"},
+                 "the name that the other cluster, the image or the restored file gets here"},
     [FLAG_SERVICES] = {"services", 0, FLAG_LIST, "SERVICE",
                        "a service of the realm, or a prefix such as shop-*; may be repeated"},
     [FLAG_KEYS] = {"keys", 0, FLAG_LIST, "PREFIX", "the keys with this prefix; may be repeated"},
@@ -244,7 +244,8 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_CLONE_FROM] = {"clone-from", 0, FLAG_TEXT, "STACK",
                          "start the volumes as copies of those of this stack"},
     [FLAG_REHEARSE] = {"rehearse", 0, FLAG_SWITCH, NULL,
-                       "run the release on an isolated clone of the data, and deploy nothing"},
+                       "run the release on an isolated clone of the data, and deploy nothing",
+                       "import docker"},
     [FLAG_SKIP_REHEARSAL] = {"skip-rehearsal", 0, FLAG_SWITCH, NULL,
                              "deploy without the rehearsal that the stack requires"},
     [FLAG_UPGRADE_DATA] = {"upgrade-data", 0, FLAG_LIST, "SERVICE",
@@ -262,8 +263,9 @@ const struct flag args_flags[FLAG_COUNT] = {
                     "the values are no secrets: show them, and allow them anywhere in the file"},
     [FLAG_STAGE] = {"stage", 0, FLAG_SWITCH, NULL,
                     "only store the change, for the next deploy or redeploy"},
-    [FLAG_IMPORT_VOLUMES] = {"import-volumes", 0, FLAG_SWITCH, NULL,
-                             "copy the project's volumes from the local Docker"},
+    [FLAG_IMPORT_VOLUMES] =
+        {"import-volumes", 0, FLAG_SWITCH, NULL,
+         "copy the data and images of the stopped project from the local Docker"},
     [FLAG_SYNC] = {"sync", 0, FLAG_LIST, "PATH",
                    "deploy the local changes of this writable mount; may be repeated"},
     [FLAG_TIMESTAMPS] = {"timestamps", 't', FLAG_SWITCH, NULL,
@@ -320,7 +322,7 @@ bool args_is_accepted(enum flag_id id, flag_set set, const char *command)
 {
     const char *owner = args_flags[id].command;
 
-    if (!owner || !command)
+    if (!owner || !command || (set & FLAG_BIT(id)))
         return set & FLAG_BIT(id);
     return strncmp(command, owner, strlen(owner)) == 0 && strchr(" ", command[strlen(owner)]);
 }
@@ -713,4 +715,21 @@ bool args_split_pair(struct bytes text, struct pair *ret)
     if (at)
         *ret = (struct pair){bytes_of(text.data, at), bytes_of(equals + 1, text.len - at - 1)};
     return at && ret->value.len;
+}
+
+const char **args_format_for_host(const struct args *a, const char *command, struct arena *mem)
+{
+    const char **words =
+        arena_array(mem, FLAG_COUNT * ARGS_LIST_MAX + ARGS_WORDS_MAX, sizeof(*words));
+    const char **next = words;
+
+    for (char *rest = arena_str(mem, bytes_str(command)); rest;)
+        *next++ = strsep(&rest, " ");
+    for (int id = 0; id < FLAG_COUNT; id++) {
+        if (!args_selects_cluster((enum flag_id)id) && id != FLAG_BUILDER)
+            next = args_format_flag(next, a, (enum flag_id)id, mem);
+    }
+    *next++ = "--";
+    memcpy(next, a->words, (size_t)a->words_n * sizeof(*next));
+    return words;
 }

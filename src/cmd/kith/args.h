@@ -209,7 +209,7 @@ struct flag {
     enum flag_type type;
     const char *value; /* placeholder for the value in help */
     const char *help;
-    const char *command; /* from FLAG_ONE_COMMAND on; its subcommands accept the flag too */
+    const char *command; /* one that accepts it without a bit, as its subcommands do; may be NULL */
 };
 
 extern const struct flag args_flags[FLAG_COUNT];
@@ -246,6 +246,9 @@ bool args_split_list(const struct args *a, enum flag_id id, size_t max, uint32_t
 
 /* Whether the flag chooses the daemon or the credentials. */
 bool args_selects_cluster(enum flag_id id);
+/* Returns the NULL-terminated arguments that repeat `command` on a host. That host connects to its own daemon and uses
+ * its own builder, so the flags for those are omitted. */
+const char **args_format_for_host(const struct args *a, const char *command, struct arena *mem);
 /* Stores one argument for each use of the flag, to pass it to another `kith`. Returns the end of those. */
 const char **args_format_flag(const char **ret, const struct args *a, enum flag_id id,
                               struct arena *mem);

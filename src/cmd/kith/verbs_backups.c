@@ -16,6 +16,8 @@
 #include <string.h>
 
 #define READ_MS ((int)(BACKUP_READ_TIMEOUT / KITH_MS) + 5000)
+#define AT_RULE                                                                                    \
+    "--at takes a time such as '2026-12-24 18:00' or 2026-12-24T17:00:00Z, or an age such as 2h"
 
 static struct bytes bytes_or_empty(const char *text)
 {
@@ -183,6 +185,29 @@ static bool read_time(const char *text, int64_t *ret_ms)
     return *ret_ms > 0;
 }
 
+/* `kith backups files` and `kith backups restore-file`. */
+static int cmd_backups_file(struct kith *k)
+{
+    const struct args *a = &k->args;
+    struct restore_backup_file r = {.service = parse_target(k).service,
+                                    .slot = parse_target(k).slot,
+                                    .snapshot = bytes_or_empty(a->text[FLAG_SNAPSHOT]),
+                                    .path = bytes_or_empty(kith_word(k, 1)),
+                                    .to = bytes_or_empty(a->text[FLAG_AS])};
+
+    if ((a->text[FLAG_SNAPSHOT] && !r.snapshot.len) || (a->text[FLAG_AS] && !r.to.len))
+        return kith_usage(k, "--snapshot and --as need a value");
+    if (a->text[FLAG_AT] && !read_time(a->text[FLAG_AT], &r.at_ms))
+        return kith_usage(k, AT_RULE);
+    if (k->verb->flags & F(AS))
+        return cli_request_show_long(k, WIRE_RESTORE_BACKUP_FILE, &r,
+                                     (int)(BACKUP_FILE_TIMEOUT / KITH_MS));
+    return request_and_show(
+        k, WIRE_GET_BACKUP_FILES,
+        &(struct get_backup_files){r.service, r.slot, r.snapshot, r.at_ms, r.path},
+        WIRE_BACKUP_FILE_LIST);
+}
+
 static volatile sig_atomic_t interrupted;
 
 static void on_signal(int number)
@@ -286,9 +311,7 @@ static int cmd_restore(struct kith *k)
         (a->text[FLAG_FROM] && !request.from.len))
         return kith_usage(k, "--snapshot and --from need a value");
     if (a->text[FLAG_AT] && !read_time(a->text[FLAG_AT], &request.at_ms))
-        return kith_usage(
-            k, "--at takes a time such as '2026-12-24 18:00' or 2026-12-24T17:00:00Z, or an "
-               "age such as 2h");
+        return kith_usage(k, AT_RULE);
     if (args_has(a, FLAG_DRILL) && (a->number[FLAG_DRILL] || request.slot.len))
         return kith_usage(
             k, "--drill takes no time or slot; --snapshot chooses another replica's backup");
@@ -383,6 +406,16 @@ static const struct verb verbs[] = {
     {"backups ls", "SERVICE", 1, 1, F(STACK) | F(FROM),
      "list the snapshots in a service's repository", NULL, "kith backups ls -p shop db",
      cmd_backups_ls},
+    {"backups files", "SERVICE[/SLOT] PATH", 2, 2, F(STACK) | F(SNAPSHOT) | F(AT),
+     "list a directory of a backup",
+     "PATH is as the container sees it, or below the data directory of a process. The default is the\n"
+     "newest backup.\n",
+     "kith backups files -p wiki web /var/www/images", cmd_backups_file},
+    {"backups restore-file", "SERVICE[/SLOT] PATH", 2, 2, F(STACK) | F(SNAPSHOT) | F(AT) | F(AS),
+     "restore one file or directory from a backup",
+     "The service keeps running. Its host keeps what is replaced. With --as, the file gets that other path\n"
+     "in the service's data. For the files of a database, use `kith restore`.\n",
+     "kith backups restore-file -p wiki web /var/www/images/logo.png --at 2d", cmd_backups_file},
     {"backups run", "[SERVICE[/SLOT]]", 0, 1, F(STACK) | F(FORCE) | F(DETACH),
      "back up a service or a stack now",
      "With --force it also does so if the repository has gone, or if the last backup is of other data. The\n"

@@ -1,5 +1,7 @@
 /* The subcommands for stacks and Compose files. */
 #include "client/connection/wait.h"
+#include "client/docker/docker_export.h"
+#include "client/docker/docker_import.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
@@ -7,6 +9,8 @@
 #include "formats/compose/key_table.h"
 #include "formats/compose/model_json.h"
 #include "lib/base/name_syntax.h"
+
+#include <string.h>
 
 #define DOWN_TIMEOUT_MS     300000
 #define MAJORITY_TIMEOUT_MS 30000
@@ -148,6 +152,25 @@ static int kith_compose_keys(struct kith *k)
     return kith_print(k);
 }
 
+static int kith_import_cancel(struct kith *k)
+{
+    int status;
+
+    return stacks_run_beside_docker(k, &status) ? status
+                                                : docker_import_cancel(&k->conn, kith_word(k, 0));
+}
+
+static int kith_export_docker(struct kith *k)
+{
+    struct docker_export_request request = {.stack = kith_word(k, 0),
+                                            .directory = kith_word(k, 1),
+                                            .force = args_has(&k->args, FLAG_FORCE),
+                                            .cancel = strcmp(k->verb->name, "export cancel") == 0};
+    int status;
+
+    return stacks_run_beside_docker(k, &status) ? status : docker_export_run(&k->conn, &request);
+}
+
 #define ENV_FLAGS (COMPOSE_FLAGS | F(STAGE) | F(DETACH) | F(FORCE) | F(SKIP_REHEARSAL))
 
 static const struct verb verbs[] = {
@@ -165,6 +188,27 @@ static const struct verb verbs[] = {
      "With `--builder host`, the project is sent over ssh, and a host builds and deploys it. With that or\n"
      "--archive, --env sets variables of the project, and --size limits its files, by default to 2GiB.\n",
      "kith deploy -f compose.prod.yaml -p shop", kith_deploy},
+    {"import docker", "PROJECT", 1, 1,
+     COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(FORCE),
+     "move a running Compose project from Docker into Kith",
+     "It runs as root on the host that has the engine, through ssh if necessary. It takes the files and the\n"
+     "images that the containers have, copies the data while Docker serves, and then switches. The stack\n"
+     "gets clients and runs scheduled jobs only once it is healthy. Until then, any failure returns to\n"
+     "Docker, whose volumes are never changed. After a kill or a reboot, repeat the command.\n"
+     "--dry-run prints what becomes of each mount. --rehearse runs an isolated copy, and removes it again.\n",
+     "kith import docker wiki", kith_import_docker},
+    {"import cancel", "STACK", 1, 1, 0, "return to Docker after an import was killed", NULL,
+     "kith import cancel wiki", kith_import_cancel},
+    {"export docker", "STACK [DIRECTORY]", 1, 2, F(FORCE),
+     "move a stack to Docker Compose on its host",
+     "It writes a project with the stack's variables and files into a new directory of the host, by default\n"
+     "STACK-docker, and loads the images. It copies the data while the stack serves, and then switches.\n"
+     "The stack's volumes stay. After a kill or a reboot, repeat the command.\n",
+     "kith export docker wiki /srv/wiki", kith_export_docker},
+    {"export cancel", "STACK", 1, 1, F(FORCE),
+     "return to Kith after an export has failed or was killed",
+     "Once Docker's containers were started it needs --force, because their writes are not carried back.\n",
+     "kith export cancel wiki", kith_export_docker},
     {"releases", "[STACK]", 0, 1, COMPOSE_FLAGS, "list the releases of a stack",
      "Each deploy, rollback and undo is a release. DRIFT names the services that differ from the live one.\n",
      "kith releases shop", kith_releases},

@@ -79,10 +79,14 @@ static const struct verb verbs[] = {
      "that the standby lacked), restore (a restore has replaced them), or standby (an older snapshot,\n"
      "which expires). `kith volume restore`, `export` and `discard` take the id.\n",
      "kith volume retained shop", kith_volume_retained},
-    {"volume export", "ID", 1, 1, F(OUT), "download retained data as a tar archive",
+    {"volume export", "NAME|ID", 1, 1, F(OUT),
+     "download a volume or retained data as a tar archive",
+     "NAME is a volume, or SERVICE/SLOT for a data directory. The archive is of one instant: the services\n"
+     "keep running, and are paused only while the last changes are copied.\n"
      "Owners, modes, times and extended attributes are kept, and `kith volume import` reads the archive.\n"
-     "The host needs space for it during the download. An existing file is not overwritten.\n",
-     "kith volume export 01M8Z3V6Q4T9XK2B7N5RWC0HDE --out rows.tar", kith_volume_export},
+     "The host needs space for it, twice for a volume, during the download. An existing file is not\n"
+     "overwritten.\n",
+     "kith volume export shop_db --out rows.tar", kith_volume_export},
     {"volume discard", "ID", 1, 1, 0, "delete retained data",
      "Their host must be up. They are also deleted with their volume, by `kith rm --purge`, and by\n"
      "`kith down --volumes`.\n",

@@ -7,6 +7,8 @@
 #include "core/control/access/access_requests.h"
 #include "core/control/access/orphan_tokens.h"
 #include "core/control/audit/audit.h"
+#include "core/control/catalog/ingress_claims.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/mesh_canaries.h"
@@ -340,6 +342,16 @@ static void apply_alert_row(struct control *c, struct turn *t, const struct row 
     healing_on_row(&c->remediation, &c->context, t, row);
 }
 
+/* A released hold no longer names its stack. */
+static void apply_stack_hold(struct control *c)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, &c->context.catalog)
+    ingress_claims_republish(&c->context.catalog, s);
+    network_mark_dirty(&c->network, &c->context);
+}
+
 void control_on_row(struct control *c, struct turn *t, const struct row *row,
                     const struct member *before)
 {
@@ -385,6 +397,8 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
         executor_on_row(c, t, row);
     else if (row->table == TABLE_ID_ALERT)
         apply_alert_row(c, t, row);
+    else if (stack_holds_is_row(row))
+        apply_stack_hold(c);
     else if (table_feeds(row->table, FEEDS_CATALOG))
         apply_row(c, t, row);
     network_on_row(&c->network, &c->context, row);
@@ -574,6 +588,11 @@ void control_on_sample(struct control *c, struct turn *t)
 
 void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
+    if (e->number & VOLUME_EXPORT_STEP) {
+        retained_requests_on_export_step(&c->storage.inventory, &c->pending_reads,
+                                         &c->local_instances, &c->context, t, e);
+        return;
+    }
     bool is_inventory = retained_requests_on_result(&c->pending_reads, &c->context, t, e);
 
     inventory_on_result(&c->storage.inventory, &c->local_instances, &c->context, t, e);

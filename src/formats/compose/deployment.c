@@ -51,6 +51,12 @@ static const struct image_metadata *find_deployed(const struct stack_info *stack
     return stack && at < stack->images_n ? &stack->images[at] : NULL;
 }
 
+static bool can_be_pulled(const struct image_metadata *image)
+{
+    return !image->pushed.len || bytes_starts(image_reference_without_owner(image->pushed),
+                                              bytes_str(COMPOSE_IMPORTED_IMAGE));
+}
+
 /* Returns the image for service number i. Returns NULL if it must be resolved from its registry or OCI layout, or
  * after reporting an error. */
 static const struct image_metadata *choose_image(struct compose_context *c,
@@ -66,8 +72,11 @@ static const struct image_metadata *choose_image(struct compose_context *c,
     bool has_registry =
         tree_get(model, "image") && policy.kind != PULL_NEVER && !image_reference_is_pushed(name);
 
+    if (find_image(r->imported, r->imported_n, name) < r->imported_n)
+        return &r->imported[find_image(r->imported, r->imported_n, name)];
     if (r->is_replay && deployed)
-        return r->pull && has_registry && !deployed->pushed.len && !image_reference_is_layout(name)
+        return r->pull && has_registry && can_be_pulled(deployed) &&
+                       !image_reference_is_layout(name)
                    ? NULL
                    : deployed;
     if (image_reference_is_layout(name)) /* a local OCI layout is always read again */
@@ -80,7 +89,7 @@ static const struct image_metadata *choose_image(struct compose_context *c,
     }
     if (pushed)
         return pushed;
-    if (deployed && (!r->pull || !has_registry || deployed->pushed.len))
+    if (deployed && (!r->pull || !has_registry || !can_be_pulled(deployed)))
         return deployed;
     if (!has_registry)
         compose_error(c, model->key_at, "%s: the cluster has no image " BYTES_FMT ", and %s",

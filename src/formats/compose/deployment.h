@@ -11,6 +11,8 @@
 #include "formats/compose/translate.h"
 
 #define COMPOSE_INSPECT_TIMEOUT_S 60
+/* Begins the name of a pushed image that stands in for a registry's, until that is pulled. */
+#define COMPOSE_IMPORTED_IMAGE "from-docker/"
 
 /* The caller's image resolver. `run` has the contract of image_inspect(), which is in a higher layer. */
 struct compose_resolver {
@@ -21,6 +23,9 @@ struct compose_resolver {
     /* For each service, the pushed or just built image with the name that the service uses. The digest is empty if
      * there is no such image. NULL if no service has one. */
     const struct image_metadata *pushed;
+    /* The images that Docker has run the project with. They win over all others. */
+    const struct image_metadata *imported;
+    uint32_t imported_n;
     int64_t now_ms; /* wall clock */
     bool pull;
     bool

@@ -26,6 +26,11 @@ const struct service_spec *deployed_mounts_find(const struct deployed_mounts *de
  * whether it was added. */
 bool compose_pin_to_host(struct service_spec *spec, struct bytes host, struct arena *mem);
 
+/* The name that an anonymous volume has if it is a named one: because other services mount it, or because the stack
+ * has that volume from an import. */
+struct bytes compose_anonymous_volume_name(const char *stack, const char *service,
+                                           const char *target, struct arena *mem);
+
 struct translate_options {
     struct deployed_mounts mounts;
     /* keys, as the reference page names them; "deploy" covers all below it */

@@ -210,16 +210,45 @@ static bool is_volumes_from_source(const struct translation *t)
     return false;
 }
 
-/* An anonymous volume belongs to one replica (MOUNT_KIND_SLOT), unless another service mounts it with volumes_from. */
+struct bytes compose_anonymous_volume_name(const char *stack, const char *service,
+                                           const char *target, struct arena *mem)
+{
+    return bytes_str(
+        arena_printf(mem, "%s_anon.%s.%s", stack, service, bind_sources_name(mem, target)));
+}
+
+/* Data that are in a slot stay there, whatever volumes the stack has. */
+static bool was_imported(const struct translation *t, const struct mount_spec *mount,
+                         struct bytes name)
+{
+    const struct mount_spec *deployed = mount_find(deployed_service(t), mount->target);
+
+    return tree_get(t->volumes, arena_str(t->mem, name)) &&
+           !(deployed && deployed->kind == MOUNT_KIND_SLOT);
+}
+
+/* An anonymous volume belongs to one replica (MOUNT_KIND_SLOT), unless another service mounts it with volumes_from, or
+ * it was imported from Docker. */
 static void make_anonymous(struct translation *t, struct mount_spec *mount)
 {
-    const char *name = bind_sources_name(t->mem, arena_str(t->mem, mount->target));
+    const char *target = arena_str(t->mem, mount->target);
+    struct bytes name =
+        compose_anonymous_volume_name(t->project->name, t->service->key, target, t->mem);
+    bool is_shared = is_volumes_from_source(t);
 
-    mount->kind = is_volumes_from_source(t) ? MOUNT_KIND_VOLUME : MOUNT_KIND_SLOT;
-    mount->volume = bytes_str(
-        mount->kind == MOUNT_KIND_SLOT
-            ? arena_printf(t->mem, "anon.%s", name)
-            : arena_printf(t->mem, "%s_anon.%s.%s", t->project->name, t->service->key, name));
+    if (!is_shared && !was_imported(t, mount, name)) {
+        mount->kind = MOUNT_KIND_SLOT;
+        mount->volume =
+            bytes_str(arena_printf(t->mem, "anon.%s", bind_sources_name(t->mem, target)));
+        return;
+    }
+    mount->kind = MOUNT_KIND_VOLUME;
+    mount->volume = name;
+    if (!is_shared && tree_int(t->service, "deploy.replicas", tree_int(t->service, "scale", 1)) > 1)
+        compose_error(t->c, t->service->key_at,
+                      "%s: its replicas would share the imported volume " BYTES_FMT
+                      ": declare a volume for %s, with that `name` if they should",
+                      t->service->key, BYTES_ARG(name), target);
 }
 
 static void apply_driver_options(struct translation *t, struct mount_spec *mount,

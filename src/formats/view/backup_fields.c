@@ -135,3 +135,14 @@ static const struct column snapshot_items[] = {
     {.name = "warning", .title = "WARNING", .as = COLUMN_COMPUTED, .make = make_warning},
 };
 COLUMNS(snapshot, snapshot_info);
+
+static const struct column backup_file_items[] = {
+    {.name = "type", .title = "TYPE", .field = "type"},
+    {.name = "mode", .title = "MODE", .field = "mode"},
+    {.name = "uid", .title = "UID", .field = "uid"},
+    {.name = "gid", .title = "GID", .field = "gid"},
+    {.name = "bytes", .title = "BYTES", .field = "bytes"},
+    {.name = "modified", .title = "MODIFIED", .field = "modified_ms", .as = COLUMN_TIME},
+    {.name = "name", .title = "NAME", .field = "name"},
+};
+COLUMNS(backup_file, backup_file);

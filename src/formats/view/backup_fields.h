@@ -4,6 +4,6 @@
  * service, and the snapshots. */
 #include "formats/view/column.h"
 
-extern const struct columns backup_columns, snapshot_columns;
+extern const struct columns backup_columns, snapshot_columns, backup_file_columns;
 
 #endif

@@ -448,6 +448,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_OPERATION_LIST, .list_field = "operations", .columns = &operation_columns},
     {.kind = WIRE_BACKUP_LIST, .list_field = "backups", .columns = &backup_columns},
     {.kind = WIRE_SNAPSHOT_LIST, .list_field = "snapshots", .columns = &snapshot_columns},
+    {.kind = WIRE_BACKUP_FILE_LIST, .list_field = "files", .columns = &backup_file_columns},
     {.kind = WIRE_DATA_LIST, .list_field = "data", .columns = &data_columns},
     {.kind = WIRE_FLAG_LIST, .list_field = "flags", .columns = &flag_columns},
     {.kind = WIRE_PORT_LIST, .list_field = "ports", .columns = &port_columns},

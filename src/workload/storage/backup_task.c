@@ -3,6 +3,7 @@
 #include "lib/base/volume_names.h"
 #include "workload/runtime/data_disk.h"
 #include "workload/runtime/lineage.h"
+#include "workload/storage/backup_files.h"
 #include "workload/storage/backup_snapshot.h"
 #include "workload/storage/live_wal.h"
 #include "workload/storage/pool_clone.h"
@@ -71,7 +72,8 @@ static struct data_ref make_part_ref(struct backup_job *job, const struct backup
 /* A backup of the wrong data would displace the good ones. A restore that cannot succeed must stop no service. */
 static bool verify_parts(struct backup_job *job)
 {
-    bool reads = job->order.task == BACKUP_TASK_PREPARE || job->order.task == BACKUP_TASK_CAPTURE;
+    bool reads = job->order.task == BACKUP_TASK_PREPARE || job->order.task == BACKUP_TASK_CAPTURE ||
+                 job->order.task == BACKUP_TASK_RESTORE_FILE;
 
     for (uint32_t i = 0; i < job->order.parts_n; i++) {
         struct data_ref ref = make_part_ref(job, &job->order.parts[i]);
@@ -157,6 +159,10 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
         return false;
     if (job->order.task == BACKUP_TASK_LIST)
         return restoring_list(job, out);
+    if (job->order.task == BACKUP_TASK_LIST_FILES)
+        return backup_files_list(job, out);
+    if (job->order.task == BACKUP_TASK_RESTORE_FILE)
+        return backup_files_restore(job, out);
     if (!tasks[job->order.task](job))
         return false;
     backup_result_encode(out, &job->result);

@@ -3,6 +3,7 @@ kith_storage_deps = [kith_pki_dep, kith_runtime_dep, kith_state_dep, kith_view_d
 kith_storage = static_library(
     'kith_storage',
     files(
+        'backup_files.c',
         'backup_history.c',
         'backup_job.c',
         'backup_snapshot.c',

@@ -162,6 +162,8 @@ bool pausing_end(struct pausing *p, struct backup_job *job)
     return backup_job_fail(
         job,
         "copying the last changes took %u ms, and the service was continued after "
-        "%u ms: raise backup.pause, or back up a dump with `pause: off`",
-        job->result.paused_ms, job->order.pause_ms);
+        "%u ms: %s",
+        job->result.paused_ms, job->order.pause_ms,
+        job->order.inventory ? "stop it for the export"
+                             : "raise backup.pause, or back up a dump with `pause: off`");
 }

@@ -400,6 +400,13 @@ static struct snapshot_info describe_snapshot(const struct restic_snapshot *s,
         .replays_until_ms = link ? wal_chain_find_reach(chain, link) : 0};
 }
 
+const struct restic_snapshot *restoring_choose(struct restic *ret, struct backup_job *job)
+{
+    struct restic_snapshots all;
+
+    return list_repository(ret, &all, job) ? choose_snapshot(job, &all) : NULL;
+}
+
 bool restoring_list(struct backup_job *job, struct buf *out)
 {
     struct restic_snapshots all;

@@ -1,19 +1,23 @@
 #include "workload/storage/retained_tasks.h"
 
+#include "lib/base/volume_names.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
 #include "workload/runtime/data_disk.h"
 #include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/local_copy.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/pool_wal.h"
 #include "workload/storage/retained_scan.h"
+#include "workload/storage/saving.h"
 #include "workload/storage/subprocess.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -325,20 +329,12 @@ static bool restore_entry(struct backup_job *job, const struct inventory *all,
 
 /* ---- exporting ---- */
 
-static bool create_archive(struct backup_job *job, const char *archive)
+static bool create_archive(struct backup_job *job, const char *archive, const char *files)
 {
     const char *directory = parent_of(job, archive),
                *draft = arena_printf(&job->mem, "%s.new", archive);
-    struct inventory all = {0};
-
-    retained_scan(job, &all);
-    const struct retained_data *entry = find_entry(job, &all, &job->order.inventory->retained);
-
-    if (!entry)
-        return false;
-    const char *files = locate_files(job, entry, job->order.inventory->is_volume);
     bool ok =
-        files && backup_job_mkdir(job, directory) &&
+        backup_job_mkdir(job, directory) &&
         backup_job_check_space(job, directory, disk_measure_tree(files).allocated, "the archive") &&
         run_tool(job, (const char *[]){"tar", "--create", "--sparse", "--numeric-owner", "--xattrs",
                                        "--acls", "--force-local", "--file", draft, "--directory",
@@ -349,15 +345,67 @@ static bool create_archive(struct backup_job *job, const char *archive)
     return ok;
 }
 
+static bool archive_retained(struct backup_job *job, const char *archive)
+{
+    struct inventory all = {0};
+
+    retained_scan(job, &all);
+    const struct retained_data *entry = find_entry(job, &all, &job->order.inventory->retained);
+    const char *files = entry ? locate_files(job, entry, job->order.inventory->is_volume) : NULL;
+
+    return files && create_archive(job, archive, files);
+}
+
+/* Copies data that are in use as a backup does, in a workspace of its own. */
+static bool copy_target(struct backup_job *job)
+{
+    const struct inventory_order *order = job->order.inventory;
+    const char *path = retained_locate(job, &order->target);
+    struct backup_part *part = arena_alloc(&job->mem, sizeof(*part));
+
+    *part = (struct backup_part){.name = bytes_str(PART), .id = order->target.id};
+    if (order->target.directory.len) {
+        part->directory = volume_directory_service(order->target.directory);
+        job->order.slot = volume_directory_slot(order->target.directory);
+    }
+    job->order.parts = part;
+    job->order.parts_n = 1;
+    if (!path || !lineage_verify(path, &part->id, &job->why) || !backup_job_mkdir(job, job->root))
+        return false;
+    return order->step == EXPORT_STEP_COPY ? local_copy_update(job, /* strict= */ false)
+                                           : saving_capture(job);
+}
+
+static bool run_export_step(struct backup_job *job, const char *archive)
+{
+    bool is_last = job->order.inventory->step == EXPORT_STEP_READ;
+
+    job->workspace = arena_printf(&job->mem, "%s.copy", archive);
+    bool ok = backup_job_mkdir(job, parent_of(job, archive)) &&
+              backup_job_mkdir(job, job->workspace) && backup_job_lock(job, job->workspace) &&
+              (is_last ? create_archive(job, archive, backup_job_path(job, BACKUP_COPY "/" PART))
+                       : copy_target(job));
+
+    (void)utimensat(AT_FDCWD, job->workspace, NULL, 0);
+    if (!ok || is_last)
+        (void)backup_job_remove(job, job->workspace);
+    return ok;
+}
+
 static bool export_part(struct backup_job *job, struct buf *out)
 {
     const struct inventory_order *order = job->order.inventory;
+    bool is_retained = !ulid_is_zero(&order->retained);
     const char *archive =
         arena_printf(&job->mem, "%s/data/" RETAINED_DIRECTORY "/" ARCHIVE_PREFIX "%s-%s", job->data,
-                     ulid_text(&order->retained).s, ulid_text(&order->request).s);
+                     ulid_text(is_retained ? &order->retained : &order->target.id).s,
+                     ulid_text(&order->request).s);
 
-    if (!order->offset && !create_archive(job, archive))
+    if (!order->offset &&
+        !(is_retained ? archive_retained(job, archive) : run_export_step(job, archive)))
         return false;
+    if (order->step != EXPORT_STEP_READ)
+        return true;
     int fd = open(archive, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0)
@@ -376,6 +424,16 @@ static bool export_part(struct backup_job *job, struct buf *out)
     return got >= 0;
 }
 
+static bool is_locked(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool locked = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0;
+
+    if (fd >= 0)
+        close(fd);
+    return locked;
+}
+
 /* Removes what interrupted exports and restores have left. */
 static void remove_working_files(struct backup_job *job)
 {
@@ -386,8 +444,9 @@ static void remove_working_files(struct backup_job *job)
 
         if (bytes_starts(bytes_str(all.items[i].name), bytes_str(ARCHIVE_PREFIX)) &&
             stat(all.items[i].path, &st) == 0 &&
-            st.st_mtim.tv_sec + ARCHIVE_TTL_S < clock_wall_us() / KITH_SEC)
-            (void)unlink(all.items[i].path);
+            st.st_mtim.tv_sec + ARCHIVE_TTL_S < clock_wall_us() / KITH_SEC &&
+            !is_locked(all.items[i].path))
+            (void)backup_job_remove(job, all.items[i].path);
     }
     (void)backup_job_remove(job, join_path(job, job->root, BACKUP_REPLACED "/" DRAFT));
     (void)backup_job_remove(

@@ -413,13 +413,21 @@ def volumes_of_the_local_docker_are_not_overlooked(cluster):
     (p.path / "old").mkdir()
     (p.path / "old/table").write_text("from docker")
     docker = p.path / "docker"
-    docker.write_text('#!/bin/sh\ncase "$1 $2" in "volume ls") echo moved_rows;; "volume inspect") echo "local 0 %s/old";; esac\n' % p.path)
+    script = """#!/bin/sh
+case "$1 $2" in
+"volume ls") echo moved_rows ;;
+"volume inspect") echo '[{"Driver": "local", "Mountpoint": "%s"}]' ;;
+import* | create*) echo id ;;
+cp*) tar -C old -c . ;;
+esac
+"""
+    docker.write_text(script % (p.path / "old"))
     docker.chmod(0o755)
     has(p.kith("deploy", status=1), "moved_rows", "--import-volumes")
     p.kith("deploy", "--import-volumes")
     expect("its data", p.inside("db", "cat /rows/table"), "from docker")
     p.kith("deploy")
-    docker.write_text('#!/bin/sh\ncase $1 in volume) echo "local 0 /absent";; import|create) echo id;; cp) tar -C old -c .;; esac\n')
+    docker.write_text(script % "/absent")
     p.kith("down", "--volumes")
     p.kith("volume", "import", "moved_rows", "--from-docker", "--stack", "moved")
     p.kith("deploy")

@@ -262,6 +262,20 @@ def backup(world: World, store: str) -> None:
         world.backed_up[service] = requested
 
 
+@step("data", needs=("backups on",), may_overlap=False)
+def restore_file(world: World) -> None:
+    """A file of the newest backup returns under another name, with the size that the listing has."""
+    require(world.project.backups and world.in_effect and not world.project.postgres and not world.recovering and not world.emptied)
+    require(all(server.build == world.build for server in world.servers))
+    service = f"{STACK}-{world.project.service('db')}"
+    require(world.kith("backups run", service).ok)
+    require(files := [row for row in world.query("backups", "files", service, "/data") or [] if row["type"] == "file"])
+    outcome = world.kith("backups restore-file", service, f"/data/{files[0]['name']}", "--as", "/data/restored")
+    found = world.kith("exec", service, "--", "/usr/bin/python3", "-c",
+                       "import os; print(os.path.getsize('/data/restored')); os.remove('/data/restored')", may_fail=True)
+    world.expect_effect("restore-file", outcome, lambda: found.output * (found.output.strip() != str(files[0]["bytes"])), within_s=0)
+
+
 @step("data", needs=("backups on",), changes_stack=True, may_overlap=False)
 def rebuild(world: World) -> None:
     """Deletes the stack with its data, and deploys it from its backups."""

@@ -1,4 +1,5 @@
 """Steps that use the data that Kith has kept aside."""
+import re
 import shlex
 import tarfile
 from pathlib import Path
@@ -80,3 +81,17 @@ def adopt_volume(world: World) -> None:
     """Adopting intact data must change nothing."""
     require(world.in_effect and not world.recovering)
     world.kith("volume adopt", f"{STACK}_orders", may_fail=True)
+
+
+def read_markers(archive: Path) -> set[int]:
+    return set(map(int, re.findall(rb"<write ([0-9]+)>", archive.read_bytes())))
+
+
+@step("data", may_overlap=False)
+def export_volume(world: World) -> None:
+    """The archive of a volume in use has every write that was acknowledged before the command."""
+    require(world.in_effect and not world.recovering and not world.failing and all(server.build == world.build for server in world.servers))
+    expected, archive = set(world.ledgers["orders"].acknowledged), world.directory / f"export{next(world.numbers)}.tar"
+    outcome = world.kith("volume export", ORDERS, "--out", str(archive))
+    world.expect_effect("volume-export", outcome, lambda: " ".join(f"write {n} is missing" for n in expected - read_markers(archive)), within_s=0)
+    archive.unlink(missing_ok=True)

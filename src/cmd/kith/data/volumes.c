@@ -2,9 +2,7 @@
 
 #include "client/admin/retained_data.h"
 #include "client/connection/wait.h"
-#include "client/deploy/docker_volumes.h"
-#include "client/deploy/local_program.h"
-#include "client/deploy/upload.h"
+#include "client/docker/docker_volumes.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "lib/base/volume_names.h"
@@ -56,68 +54,6 @@ static int show_volume(struct kith *k, struct bytes name)
                             VIEW_LIST);
 }
 
-static int import_volume(struct kith *k, const char *source, struct change_volume request)
-{
-    int status = KITH_DONE;
-
-    if (volume_find(&k->conn, request.name, &status))
-        return kith_failed(
-            "the volume " BYTES_FMT
-            " exists, and an import never overwrites one: `kith volume rm` removes it",
-            BYTES_ARG(request.name));
-    if (status == KITH_DONE)
-        status = upload_import(&k->uploads, source, request.stack, &request.seed);
-    if (status == KITH_DONE)
-        status = upload_finish(&k->uploads, &k->conn);
-    return status == KITH_DONE ? volume_create(&k->conn, request) : status;
-}
-
-/* Only root on the engine's machine can read the directory. */
-static int import_docker_volume(struct kith *k, struct image_work *work, const char *docker_volume,
-                                const char *directory, struct change_volume request)
-{
-    if (access(directory, R_OK | X_OK) == 0)
-        return import_volume(k, directory, request);
-    kith_progress("note: reading %s through Docker, which omits ACLs and most extended attributes",
-                  docker_volume);
-    const char *archive = docker_volumes_export(work, docker_volume);
-
-    return archive ? import_volume(k, archive, request)
-                   : kith_failed("cannot read Docker's volume %s: %s", docker_volume,
-                                 buf_cstr(&work->why));
-}
-
-int volume_import_from_docker(struct kith *k, struct image_work *work, const char *docker_volume,
-                              struct bytes name, struct bytes stack, struct bytes host)
-{
-    const char *filter = arena_printf(&k->mem, "--filter=volume=%s", docker_volume);
-    struct buf found = {0}, users = {0};
-    int status = local_program_capture(
-        &found, (const char *[]){"docker", "volume", "inspect",
-                                 "--format={{.Driver}} {{len .Options}} {{.Mountpoint}}", "--",
-                                 docker_volume, NULL});
-    static const char plain[] = "local 0 ";
-
-    if (status == KITH_DONE)
-        status = local_program_capture(
-            &users, (const char *[]){"docker", "ps", "--format={{.Names}}", filter, NULL});
-    if (status == KITH_DONE && users.len)
-        status = kith_failed(
-            "the Docker container %.*s is using %s: stop it first, so that the copy is consistent",
-            (int)strcspn(buf_cstr(&users), "\n"), buf_cstr(&users), docker_volume);
-    else if (status == KITH_DONE && !bytes_starts(buf_bytes(&found), bytes_str(plain)))
-        status = kith_failed(
-            "Docker's volume %s has a driver or options of its own: mount it, and import that directory",
-            docker_volume);
-    else if (status == KITH_DONE)
-        status = import_docker_volume(
-            k, work, docker_volume, buf_cstr(&found) + strlen(plain),
-            (struct change_volume){.name = name, .stack = stack, .host = host});
-    buf_deinit(&found);
-    buf_deinit(&users);
-    return status;
-}
-
 static struct change_volume make_create_request(const struct kith *k)
 {
     return (struct change_volume){.name = bytes_str(kith_word(k, 0)),
@@ -139,20 +75,17 @@ int kith_volume_import(struct kith *k)
 {
     struct change_volume request = make_create_request(k);
     const char *source = kith_word(k, 1);
-    struct image_work work = {0};
     int status = check_name(k, kith_word(k, 0));
 
     if (status != KITH_DONE)
         return status;
     if (args_has(&k->args, FLAG_FROM_DOCKER))
-        status = volume_import_from_docker(k, &work, source ? source : kith_word(k, 0),
-                                           request.name, request.stack, request.host);
+        status = docker_volumes_import(&k->conn, source ? source : kith_word(k, 0), request);
     else if (source)
-        status = import_volume(k, source, request);
+        status = docker_volumes_import_files(&k->conn, source, request);
     else
         status = kith_usage(
             k, "name a directory, a tar archive, - for standard input, or --from-docker");
-    image_work_deinit(&work);
     return status == KITH_DONE ? show_volume(k, request.name) : status;
 }
 
@@ -288,12 +221,12 @@ static int parse_retained_id(const struct kith *k, struct ulid *ret)
 int kith_volume_export(struct kith *k)
 {
     const char *path = k->args.text[FLAG_OUT];
-    struct ulid id;
-    int status = parse_retained_id(k, &id);
+    const char *what = kith_word(k, 0);
+    int status = strchr(what, '/') ? KITH_DONE : check_name(k, what);
 
     if (status == KITH_DONE && !path && isatty(STDOUT_FILENO))
         return kith_usage(k, "an archive is not written to a terminal: use --out or a pipe");
-    return status == KITH_DONE ? retained_data_export(&k->conn, &id, path) : status;
+    return status == KITH_DONE ? retained_data_export(&k->conn, what, path) : status;
 }
 
 int kith_volume_discard(struct kith *k)

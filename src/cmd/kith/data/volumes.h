@@ -3,7 +3,6 @@
 /* The subcommands for named volumes. */
 #include "client/admin/volume_changes.h"
 #include "cmd/kith/kith.h"
-#include "workload/image/image_work.h"
 
 int kith_volumes(struct kith *k);
 int kith_volume_create(struct kith *k);
@@ -21,9 +20,5 @@ int kith_volume_thaw(struct kith *k);
 int kith_volume_retained(struct kith *k);
 int kith_volume_export(struct kith *k);
 int kith_volume_discard(struct kith *k);
-
-/* Creates a volume from a local Docker volume, and waits until it is ready. `host` may be empty. */
-int volume_import_from_docker(struct kith *k, struct image_work *work, const char *docker_volume,
-                              struct bytes name, struct bytes stack, struct bytes host);
 
 #endif

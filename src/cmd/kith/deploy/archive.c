@@ -17,12 +17,8 @@
 
 /* ---- the client ---- */
 
-/* The host connects to its own daemon, so it gets no flag that selects a cluster. */
 static int deploy_through_host(struct kith *k, struct arena *mem)
 {
-    const char **words =
-                   arena_array(mem, FLAG_COUNT * ARGS_LIST_MAX + ARGS_WORDS_MAX, sizeof(*words)),
-               **next = words;
     int status;
 
     if (!cli_request(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status))
@@ -32,15 +28,8 @@ static int deploy_through_host(struct kith *k, struct arena *mem)
                              " needs ssh access to a host: add -a ssh://USER@HOST");
     const char *address = arena_str(mem, bytes_str(k->conn.ssh_host->address));
 
-    *next++ = "deploy";
-    for (int id = 0; id < FLAG_COUNT; id++) {
-        if (!args_selects_cluster((enum flag_id)id) && id != FLAG_BUILDER)
-            next = args_format_flag(next, &k->args, (enum flag_id)id, mem);
-    }
-    *next++ = "--";
-    memcpy(next, k->args.words, (size_t)k->args.words_n * sizeof(*next));
     cli_disconnect(k);
-    return project_client_exec(address, words, mem);
+    return project_client_exec(address, args_format_for_host(&k->args, "deploy", mem), mem);
 }
 
 static int refuse_archive_flags(const struct kith *k)

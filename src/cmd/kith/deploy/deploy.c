@@ -1,16 +1,17 @@
 /* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait.
- * `kith redeploy` does the same with the stored source. */
+ * `kith redeploy` does the same with the stored source, and `kith import docker` with a running project. */
 #include "client/admin/recovery.h"
 #include "client/admin/stack_clone.h"
 #include "client/admin/volume_changes.h"
 #include "client/deploy/deploy_images.h"
 #include "client/deploy/deploy_wait.h"
 #include "client/deploy/digests.h"
-#include "client/deploy/docker_volumes.h"
 #include "client/deploy/mount_survey.h"
 #include "client/deploy/upload.h"
+#include "client/docker/docker_images.h"
+#include "client/docker/docker_import.h"
+#include "client/docker/docker_volumes.h"
 #include "cmd/kith/cli_request.h"
-#include "cmd/kith/data/volumes.h"
 #include "cmd/kith/deploy/archive.h"
 #include "cmd/kith/deploy/rehearse.h"
 #include "cmd/kith/deploy/stacks.h"
@@ -39,6 +40,8 @@ struct deploy_state {
     struct archive_deploy *archive; /* NULL without --archive */
     struct recording *recording;
     struct replay *replay; /* NULL unless it is a redeploy */
+    struct docker_project docker;
+    struct docker_import *import; /* NULL unless it is `kith import docker` */
     bool rehearses;
 };
 
@@ -123,7 +126,10 @@ static int load_project(struct kith *k, struct deploy_state *d)
         return KITH_USAGE;
     if (d->archive)
         sent_project_set_options(&d->archive->project, &options);
-    options.services = (struct compose_list){k->args.words, (uint32_t)k->args.words_n};
+    if (d->import)
+        docker_import_set_options(d->import, &options);
+    else
+        options.services = (struct compose_list){k->args.words, (uint32_t)k->args.words_n};
     d->options = compose_translate_options_of(k);
     d->options.building = args_has(&k->args, FLAG_BUILD)      ? BUILDING_ALWAYS
                           : args_has(&k->args, FLAG_NO_BUILD) ? BUILDING_NEVER
@@ -184,7 +190,8 @@ static int pack_local_files(struct kith *k, struct deploy_state *d)
     if (d->archive)
         sent_project_fetch_mounts(&d->archive->project, d->services.local);
     for (const struct local_mount *m = d->services.local; m; m = m->next) {
-        if (upload_mount(&k->uploads, m->mount, m->path, m->owner))
+        if (!docker_project_fills(&d->docker, m->mount) &&
+            upload_mount(&k->uploads, m->mount, m->path, m->owner))
             return KITH_FAILED;
     }
     for (uint32_t i = 0; i < k->args.list_n[FLAG_SYNC]; i++) {
@@ -245,13 +252,16 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
         deployment->user = kith_login_name(&d->mem, DEPLOYMENT_USER_MAX);
         return local_project_report(&d->c, NOT_DEPLOYED);
     }
+    docker_project_adjust(&d->docker, &d->services, &d->options.mounts, &resolver);
     (void)compose_resolve(&d->services, &d->c, &d->project, &d->options, &resolver);
-    if (local_project_report(&d->c, NOT_DEPLOYED) || pack_local_files(k, d))
+    if (local_project_report(&d->c, NOT_DEPLOYED) ||
+        docker_project_plan(&d->docker, &d->services) || pack_local_files(k, d))
         return KITH_FAILED;
     /* Before describe_source() reads git's configuration, which may hold a password. */
     if (compose_build_request(&d->request, &d->c, &d->project, &d->services, &d->options))
         recording_finish(d->recording, &d->project, &d->services, &d->options, &d->request);
     describe_source(k, d);
+    docker_project_list_ports(&d->docker, deployment);
     deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
     deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
     return local_project_report(&d->c, NOT_DEPLOYED);
@@ -304,7 +314,7 @@ static int show_plan(struct kith *k, struct deploy_state *d)
     const struct tree *note;
     int status;
 
-    d->request.deployment.skip_rehearsal = args_has(&k->args, FLAG_SKIP_REHEARSAL);
+    d->request.deployment.skip_rehearsal = d->import || args_has(&k->args, FLAG_SKIP_REHEARSAL);
     k->conn.positions = d->services.ingress_positions;
     k->conn.positions_n = d->services.count;
     const struct deploy_plan *plan =
@@ -313,7 +323,7 @@ static int show_plan(struct kith *k, struct deploy_state *d)
     k->conn.positions_n = 0;
     if (!plan)
         return status;
-    d->rehearses = plan->needs_rehearsal || args_has(&k->args, FLAG_REHEARSE);
+    d->rehearses = !d->import && (plan->needs_rehearsal || args_has(&k->args, FLAG_REHEARSE));
     if (!plan->can_rehearse && !d->request.deployment.skip_rehearsal &&
         (d->rehearses || d->request.deployment.requires_rehearsal))
         return kith_failed("some hosts run a version without rehearsals: upgrade them first");
@@ -336,30 +346,6 @@ static int show_plan(struct kith *k, struct deploy_state *d)
     report_steps(plan, outruns_volumes, "note",
                  "after a failover, its rows can name files that the other volumes have lost");
     report_steps(plan, is_orphan, "warning", "no longer in the file; remove with --remove-orphans");
-    return status;
-}
-
-static int handle_docker_volumes(struct kith *k, struct deploy_state *d)
-{
-    struct docker_volumes found;
-    int status =
-        docker_volumes_find(&k->conn, d->services.specs, d->services.count, &found, &d->mem);
-
-    for (uint32_t i = 0; status == KITH_DONE && i < found.count; i++) {
-        const char *name = found.names[i];
-
-        if (args_has(&k->args, FLAG_DRY_RUN))
-            kith_progress(
-                "note: Docker has the volume %s; a deploy needs --import-volumes or --empty", name);
-        else if (args_has(&k->args, FLAG_IMPORT_VOLUMES))
-            status = volume_import_from_docker(k, &d->images.work, name, bytes_str(name),
-                                               d->services.specs->stack.name, (struct bytes){0});
-        else
-            status = kith_failed(
-                "Docker on this machine has the volume %s, and the cluster does not: copy its "
-                "data with --import-volumes, or start without them with --empty",
-                name);
-    }
     return status;
 }
 
@@ -466,8 +452,12 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE && d->rehearses)
         status = rehearse_release(k, &d->request);
-    if (args_has(&k->args, FLAG_REHEARSE))
+    if (args_has(&k->args, FLAG_REHEARSE) && !d->import)
         return status;
+    if (status == KITH_DONE && d->import)
+        status = docker_import_prepare(d->import, &d->services);
+    if (status == KITH_DONE && d->docker.intent == DOCKER_IMPORT_VOLUMES)
+        status = docker_volumes_import_all(&d->docker, &d->images.work);
     if (status == KITH_DONE)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
     /* from here on, the deploy continues without this process */
@@ -485,6 +475,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_RESTORE) && recovery_await_deploy(&k->conn, &request))
         return KITH_FAILED;
+    if (d->import && docker_import_switch(d->import, &d->services))
+        return KITH_FAILED;
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
     struct awaited_service *awaited = arena_array(&d->mem, request.specs_n, sizeof(*awaited));
@@ -496,6 +488,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
                                                            .command = request.id,
                                                            .services = awaited,
                                                            .count = request.specs_n});
+    if (status == KITH_DONE && d->import)
+        status = docker_import_commit(d->import, &d->services);
     if (status != KITH_DONE)
         return status;
     print_urls(&k->conn, request.specs, request.specs_n);
@@ -508,6 +502,10 @@ static int run_deploy(struct kith *k, struct deploy_state *d)
     int status = d->replay ? load_stored_project(k, d) : load_project(k, d);
 
     k->uploads.can_sync = true;
+    if (status == KITH_DONE)
+        status = docker_project_survey(&d->docker, &d->project, &d->services);
+    if (status == KITH_DONE)
+        status = docker_images_choose(&d->docker, &d->images, &d->services);
     if (status == KITH_DONE && d->archive)
         status = prepare_host_builds(d);
     if (status == KITH_DONE)
@@ -522,8 +520,8 @@ static int run_deploy(struct kith *k, struct deploy_state *d)
     else if (status == KITH_DONE && args_has(&k->args, FLAG_RESTORE))
         status = recovery_check_deploy(&k->conn, bytes_str(d->project.name), d->services.specs,
                                        d->services.count);
-    else if (status == KITH_DONE && !d->replay && !args_has(&k->args, FLAG_EMPTY))
-        status = handle_docker_volumes(k, d);
+    else if (status == KITH_DONE && d->import)
+        status = docker_import_check(d->import, &d->services);
     if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
         status = commit_deployment(k, d);
     if (status != KITH_DONE && !object_is_requested(k))
@@ -531,15 +529,51 @@ static int run_deploy(struct kith *k, struct deploy_state *d)
     return status;
 }
 
+static void init_deploy(struct deploy_state *d, struct kith *k, enum docker_intent intent)
+{
+    bool dry_run = args_has(&k->args, FLAG_DRY_RUN);
+
+    *d =
+        (struct deploy_state){.c.mem = &d->mem,
+                              .images = {.builder = k->args.text[FLAG_BUILDER], .dry_run = dry_run},
+                              .docker = {.conn = &k->conn,
+                                         .engine.mem = &d->mem,
+                                         .intent = intent,
+                                         .force = args_has(&k->args, FLAG_FORCE),
+                                         .dry_run = dry_run}};
+}
+
 int kith_deploy(struct kith *k)
 {
-    struct deploy_state d = {.c.mem = &d.mem,
-                             .images = {.builder = k->args.text[FLAG_BUILDER],
-                                        .dry_run = args_has(&k->args, FLAG_DRY_RUN)}};
+    const struct args *a = &k->args;
+    struct deploy_state d;
     int status;
 
+    init_deploy(&d, k,
+                args_has(a, FLAG_CLONE_FROM) || args_has(a, FLAG_RESTORE) ? DOCKER_IGNORED
+                : args_has(a, FLAG_EMPTY)                                 ? DOCKER_DATA_UNWANTED
+                : args_has(a, FLAG_IMPORT_VOLUMES)                        ? DOCKER_IMPORT_VOLUMES
+                                                                          : DOCKER_UNDECIDED);
     if (archive_begin_deploy(k, &d.c, &d.archive, &status))
         status = run_deploy(k, &d);
+    image_work_deinit(&d.images.work);
+    arena_deinit(&d.mem);
+    return status;
+}
+
+int kith_import_docker(struct kith *k)
+{
+    struct docker_import import = {0};
+    struct deploy_state d;
+    int status = check_rehearsal_flags(k);
+
+    init_deploy(&d, k, args_has(&k->args, FLAG_REHEARSE) ? DOCKER_REHEARSAL : DOCKER_IMPORT);
+    d.docker.name = kith_word(k, 0);
+    d.import = &import;
+    if (status == KITH_DONE && !stacks_run_beside_docker(k, &status) &&
+        docker_import_begin(&import, &d.docker, k->args.text[FLAG_STACK], &status))
+        status = run_deploy(k, &d);
+    docker_session_close(&import.session);
     image_work_deinit(&d.images.work);
     arena_deinit(&d.mem);
     return status;

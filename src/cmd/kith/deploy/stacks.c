@@ -2,6 +2,7 @@
 
 #include "client/admin/log_feed.h"
 #include "client/connection/suggest.h"
+#include "client/docker/docker_session.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/terminal.h"
@@ -122,4 +123,10 @@ int stacks_await_release(struct kith *k, struct deploy_watch watch)
         kith_progress("release %u of " BYTES_FMT " is live", stack->release,
                       BYTES_ARG(stack->name));
     return status;
+}
+
+bool stacks_run_beside_docker(struct kith *k, int *ret_status)
+{
+    return docker_session_forward(&k->conn, args_format_for_host(&k->args, k->verb->name, &k->mem),
+                                  ret_status);
 }

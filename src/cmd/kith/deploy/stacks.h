@@ -33,6 +33,10 @@ void stacks_show_services(struct kith *k, const struct stack_info *stack);
 /* Follows a deploy or rollback to its end, and prints the result. Resets k->mem. */
 int stacks_await_release(struct kith *k, struct deploy_watch watch);
 
+/* Returns true, with an exit status, if the command has run on a host through ssh, or cannot run. */
+bool stacks_run_beside_docker(struct kith *k, int *ret_status);
+
+int kith_import_docker(struct kith *k);
 int kith_deploy(struct kith *k);
 int kith_redeploy(struct kith *k);
 int kith_env_set(struct kith *k);

@@ -5,6 +5,7 @@
 #include "client/admin/host_setup.h"
 #include "client/admin/state_download.h"
 #include "client/admin/state_restore.h"
+#include "client/docker/docker_session.h"
 #include "client/libkith/address.h"
 #include "client/remote/bind_choice.h"
 #include "client/remote/port_check.h"
@@ -343,6 +344,8 @@ int kith_remote(struct kith *k)
         return run_dial_step(k);
     if (strcmp(step, "backup") == 0)
         return run_backup_step(k);
+    if (strcmp(step, "docker") == 0)
+        return docker_session_serve(&k->conn, &k->mem);
     if (strcmp(step, "join") == 0 || strcmp(step, "configure") == 0)
         return run_settings_step(k, /* joins= */ strcmp(step, "join") == 0);
     if (strcmp(step, "inspect") == 0 || strcmp(step, "open") == 0)

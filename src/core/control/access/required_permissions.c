@@ -459,6 +459,8 @@ static void manage_data(struct needs *n, const void *request)
 
         if (v)
             data = (struct retained_info){.stack = v->stack, .owner = v->service};
+    } else if (r->action == DATA_ACTION_EXPORT && ulid_is_zero(&r->retained)) {
+        data = retained_requests_describe_volume(&n->control->context.catalog, r->name, &n->mem);
     } else if (r->action != DATA_ACTION_ADOPT) {
         data = retained_requests_describe(&n->control->context.catalog, &r->retained, &n->mem);
     }
@@ -574,6 +576,13 @@ static void restore_backup(struct needs *n, const void *request)
 
     require_for_backup_source(n, ACCESS_PERMISSION_RUN, r->service, r->from);
     require_for_backup_volumes(n, r->service);
+}
+
+static void restore_backup_file(struct needs *n, const void *request)
+{
+    const struct restore_backup_file *r = request;
+
+    restore_backup(n, &(struct restore_backup){.service = r->service});
 }
 
 /* A recovery replaces the tied volumes together. */

@@ -15,6 +15,7 @@
 #define BACKUP_KEY_STATUS     's' /* the first byte of a row's key, like BACKUP_KEY_REQUEST */
 #define BACKUP_KEY_REQUEST    'r'
 #define BACKUP_KEY_HOLD       'h'         /* restore_holds.h */
+#define BACKUP_KEY_STACK_HOLD 't'         /* stack_holds.h */
 #define BACKUP_KEY_REALM      'c'         /* the copies in a standby cluster */
 #define BACKUP_REQUEST_TTL_MS (60 * 1000) /* a request expires after this time */
 /* A restore is cancelled if its host cannot reach the client's host for this long before the download completes. */

@@ -4,6 +4,7 @@
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/spec_diff.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
@@ -456,6 +457,12 @@ static bool is_migrating(const struct pass *p, bool or_lost)
     return false;
 }
 
+static kith_time find_last_hold_us(const struct turn *t, struct bytes stack)
+{
+    return kith_time_max(restore_holds_last_held_us(t, stack),
+                         stack_holds_last_stopped_us(t, stack));
+}
+
 static kith_time progress_deadline_us(const struct pass *p)
 {
     kith_time since_us = watched_since_us(p), extra_us = 0;
@@ -475,7 +482,7 @@ static kith_time progress_deadline_us(const struct pass *p)
         extra_us =
             kith_time_max(extra_us, monitor_us + check_timing_delay_us(spec, /* uptime_us= */ 0));
     }
-    since_us = kith_time_max(since_us, restore_holds_last_held_us(p->cmd.turn, p->release->stack));
+    since_us = kith_time_max(since_us, find_last_hold_us(p->cmd.turn, p->release->stack));
     return since_us + extra_us + RELEASE_PROGRESS_DEADLINE;
 }
 
@@ -577,7 +584,7 @@ static void fail_if_stalled(struct pass *p)
     const struct turn *t = p->cmd.turn;
 
     if (is_migrating(p, /* or_lost= */ true) || is_in_minority(p) ||
-        PLANTED(PLANT_NO_RELEASE_DEADLINE) || restore_holds_last_held_us(t, r->stack) >= t->now_us)
+        PLANTED(PLANT_NO_RELEASE_DEADLINE) || find_last_hold_us(t, r->stack) >= t->now_us)
         return;
     for (uint32_t k = 0; k < r->services_n && r->stage == RELEASE_STAGE_ROLLING; k++) {
         const struct release_service *e = &r->services[k];

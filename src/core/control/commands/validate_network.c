@@ -250,9 +250,23 @@ bool validate_network(const struct catalog *c, const struct apply *request,
            validate_against_others(c, request, spec, why);
 }
 
+/* The program has no name if its host has not found it in time. */
+static bool is_vacated(const struct deployment *d, const struct port_listener *l)
+{
+    bool may_be_docker = !l->program.len || bytes_starts(l->program, bytes_str("docker")) ||
+                         bytes_starts(l->program, bytes_str("rootless"));
+
+    for (uint32_t k = 0; d && may_be_docker && k < d->docker_ports_n; k++) {
+        if (d->docker_ports[k] == l->host_port.port)
+            return true;
+    }
+    return false;
+}
+
 /* Checks the published ports against the listening sockets that one host reports. Ports that the service already
  * uses in `current` (may be NULL) are exempt. */
 static bool validate_against_host(const struct catalog *c, const struct host_subnet *host,
+                                  const struct deployment *deployment,
                                   const struct service_spec *spec,
                                   const struct service_spec *current, struct buf *why)
 {
@@ -269,7 +283,7 @@ static bool validate_against_host(const struct catalog *c, const struct host_sub
         for (uint32_t j = 0; j < spec->network.publish_n; j++) {
             if ((spec->network.publish[j].local && !eligible) ||
                 !port_overlap(&spec->network.publish[j], &in_use) ||
-                (current && find_used_port(current, &in_use)))
+                (current && find_used_port(current, &in_use)) || is_vacated(deployment, l))
                 continue;
             return append_error(
                 why,
@@ -301,8 +315,8 @@ bool validate_listeners(const struct catalog *c, const struct state *state,
             hosts = host_subnets_read(c, state, RANGE_DEFAULT, &mem);
         for (uint32_t j = 0; j < hosts.count && ok; j++)
             ok = !node_is_alive(c, &hosts.items[j].node) ||
-                 validate_against_host(c, &hosts.items[j], spec, s ? target_spec(c, s) : NULL,
-                                       &err->text);
+                 validate_against_host(c, &hosts.items[j], request->deployment, spec,
+                                       s ? target_spec(c, s) : NULL, &err->text);
         if (!ok)
             err->service = spec->name;
     }

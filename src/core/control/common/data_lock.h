@@ -21,8 +21,8 @@ struct data_lock { /* A zeroed struct locks nothing. */
     uint32_t volumes_n;
     /* For a rollback: the data's label keeps the service from starting on an older copy. */
     bool labelled;
-    bool
-        for_retained; /* It belongs to a restore of retained data, and not to the slot's backups. */
+    /* It belongs to a restore of retained data or to an export, and not to the slot's backups. */
+    bool for_retained;
     struct ulid copy_set; /* Alternatively, locks all volumes of this copy set. */
 };
 

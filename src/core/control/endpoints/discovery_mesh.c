@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/catalog.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/catalog/transition.h"
 #include "core/control/common/context.h"
 #include "core/control/endpoints/endpoint_set.h"
@@ -72,6 +73,8 @@ static bool has_other_claimant(const struct catalog *c, const struct service *s,
 static bool is_premature(const struct catalog *c, const struct service *s, uint32_t index,
                          struct arena *mem)
 {
+    if (stack_holds_cover(c->state, serving_spec(c, s)))
+        return true;
     if (!s->transition || !s->transition->is_new)
         return false;
     struct bytes name = ingress_route_of(serving_spec(c, s), index, mem).name;

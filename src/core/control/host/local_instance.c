@@ -1,5 +1,6 @@
 #include "core/control/host/local_instance.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/host/app_token.h"
 
@@ -191,7 +192,8 @@ bool local_instance_is_stable(const struct context *c, const struct local_instan
         i->scheduled_run_ms || i->needs_replacement || i->being_replaced || i->flap.damped ||
         !ulid_is_zero(&i->data_lineage) || i->spec->partition != PARTITION_AVAILABLE ||
         spec_is_stateful(i->spec) || spec_uses_variable(i->spec, "endpoint") ||
-        (i->spec->files_n && spec_uses_variable(i->spec, "slot")))
+        (i->spec->files_n && spec_uses_variable(i->spec, "slot")) ||
+        stack_holds_cover(c->catalog.state, i->spec))
         return false;
     if (i->phase == PHASE_IDLE)
         return i->state != INSTANCE_STATE_PENDING &&

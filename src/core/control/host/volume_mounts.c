@@ -3,6 +3,7 @@
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/snapshot_rows.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/common/context.h"
 #include "core/control/host/data_faults.h"
@@ -140,6 +141,8 @@ const char *volume_mounts_stop_reason(const struct local_instances *locals, cons
         return "its data is being restored";
     if (is_dir_being_removed(c, i->spec))
         return "its data directory was removed";
+    if (stack_holds_stop_reason(&c->catalog, i->spec))
+        return stack_holds_stop_reason(&c->catalog, i->spec);
     if (volume_limit_is_exceeded(c, i))
         return "its volume has exceeded its size limit";
     VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
@@ -258,11 +261,13 @@ static bool awaits_snapshot(struct context *c, struct turn *t, struct local_inst
     return why != NULL;
 }
 
-static bool awaits_restore(struct context *c, struct turn *t, struct local_instance *i)
+static bool awaits_hold(struct context *c, struct turn *t, struct local_instance *i)
 {
     struct arena mem = {0};
     const char *why = restore_holds_wait_reason(&c->catalog, i->spec, &i->slot, &mem);
 
+    if (!why)
+        why = stack_holds_wait_reason(t->state, i->spec);
     if (why) {
         local_instance_set_reason(i, "%s", why);
         local_instance_publish(c, t, i);
@@ -399,7 +404,7 @@ bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, 
         local_instance_publish(c, t, i);
     }
     return content != NULL || awaits_removed_writer(locals, c, t, i) || awaits_directory(c, t, i) ||
-           awaits_restore(c, t, i) || awaits_snapshot(c, t, i) || volume_limit_must_wait(c, t, i) ||
+           awaits_hold(c, t, i) || awaits_snapshot(c, t, i) || volume_limit_must_wait(c, t, i) ||
            sync_start_must_wait(c, t, i);
 }
 

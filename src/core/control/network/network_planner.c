@@ -10,6 +10,7 @@
 #include "core/control/network/network_planner.h"
 
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/endpoints/maintenance.h"
 #include "core/control/endpoints/remote_calls.h"
 #include "core/control/endpoints/remote_lookup.h"
@@ -259,6 +260,7 @@ static void add_published_ports(struct builder *b, const struct replicas *all)
     struct port_claims serving = {s->spec->network.publish, s->spec->network.publish_n};
 
     if (!spec_is_private(s->versions.items->spec) ||
+        stack_holds_cover(b->catalog->state, s->spec) ||
         (service_is_held(s->service) && s->service->transition->is_new))
         return;
     for (uint32_t k = 0; k < serving.count; k++)

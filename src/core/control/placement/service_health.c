@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/placement/assessment.h"
 #include "core/control/placement/job_runs.h"
 
@@ -72,7 +73,7 @@ enum service_condition service_health_condition(const struct catalog *c, const s
 
     if (missing)
         return missing < wanted ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;
-    if (service_health_find_crashing(c, s))
+    if (service_health_find_crashing(c, s) || stack_holds_cover(c->state, serving_spec(c, s)))
         return SERVICE_CONDITION_DEGRADED;
     if (wanted && service_count_done(s, /* succeeded= */ true) >= wanted)
         return SERVICE_CONDITION_COMPLETED;

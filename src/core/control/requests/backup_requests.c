@@ -8,7 +8,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/tied_volumes.h"
 #include "core/control/common/reply.h"
-#include "core/control/placement/backup_scope.h"
+#include "core/control/placement/backup_paths.h"
 #include "core/control/secrets/sealing.h"
 #include "core/control/storage/backup_list.h"
 #include "core/control/storage/backup_orders.h"
@@ -20,6 +20,8 @@
 /* A task's number is the id of its host_query ORed with one of these flags. */
 #define LISTS_SNAPSHOTS (UINT64_C(1) << 62)
 #define READS_SECRETS   (UINT64_C(1) << 61)
+#define LISTS_FILES     (UINT64_C(1) << 54)
+#define RESTORES_FILE   (UINT64_C(1) << 53)
 
 #define READERS_MAX 4u /* restic needs about 100 MiB to derive its key */
 
@@ -359,24 +361,22 @@ static bool handle_restore(struct request_ctx *req, const struct restore_backup 
 
 /* ---- reading a repository ---- */
 
-static bool read_repository(struct request_ctx *req, enum backup_task task,
+static bool read_repository(struct request_ctx *req, struct backup_order order, uint64_t flag,
                             const struct backup_source *source)
 {
-    struct backup_order order = {.task = task};
     /* Local repository reads are recognized by their timeout. */
     uint32_t readers = 0;
 
     for (uint32_t k = 0; k < req->queries->count; k++)
-        readers += req->queries->pending[k].timeout_us == BACKUP_READ_TIMEOUT &&
+        readers += (req->queries->pending[k].timeout_us == BACKUP_READ_TIMEOUT ||
+                    req->queries->pending[k].timeout_us == BACKUP_FILE_TIMEOUT) &&
                    ulid_is_zero(&req->queries->pending[k].node);
     if (readers >= READERS_MAX)
         return REFUSE(req, BUSY, "this host is reading too many repositories: try again");
     const char *error = backup_order_set_source(&order, req->c, req->t, source, &req->mem);
 
     if (!error && host_query_register(req->queries, req->c, req->t, &req->query))
-        backup_order_send(req->t, &order,
-                          req->query.id |
-                              (task == BACKUP_TASK_LIST ? LISTS_SNAPSHOTS : READS_SECRETS));
+        backup_order_send(req->t, &order, req->query.id | flag);
     backup_order_wipe(&order);
     return !error || REFUSE(req, REJECTED, "cannot open the repository: %s", error);
 }
@@ -392,7 +392,8 @@ static bool list_snapshots(struct request_ctx *req, const struct get_snapshots *
         return false;
     if (req->query.forwarded || !backup_list_scopes(&scopes, &req->c->catalog, s, &req->mem) ||
         ulid_equal(&scopes->node, &req->c->self) || !node_is_alive(&req->c->catalog, &scopes->node))
-        return read_repository(req, BACKUP_TASK_LIST, &source);
+        return read_repository(req, (struct backup_order){.task = BACKUP_TASK_LIST},
+                               LISTS_SNAPSHOTS, &source);
     req->query.node = scopes->node;
     host_query_forward(req->queries, req->c, req->t, req->in, &req->query, WIRE_GET_SNAPSHOTS);
     return true;
@@ -408,7 +409,96 @@ static bool read_secrets(struct request_ctx *req, const struct restore_secrets *
 
     if (error)
         return REFUSE(req, REJECTED, "the repository %s", error);
-    return read_repository(req, BACKUP_TASK_SECRETS, &source);
+    return read_repository(req, (struct backup_order){.task = BACKUP_TASK_SECRETS}, READS_SECRETS,
+                           &source);
+}
+
+/* ---- single files ---- */
+
+static const struct backup_scope *find_scope(struct request_ctx *req, const struct service *s,
+                                             struct bytes slot)
+{
+    const struct backup_scope *all;
+    uint32_t n = backup_list_scopes(&all, &req->c->catalog, s, &req->mem);
+
+    for (uint32_t k = 0; k < n; k++) {
+        if (!slot.len || bytes_equal(all[k].slot_name, slot))
+            return &all[k];
+    }
+    (void)fail_no_data(req, s, slot, n);
+    return NULL;
+}
+
+static bool find_path(struct request_ctx *req, const struct service *s,
+                      const struct backup_scope *scope, struct bytes path, struct backup_path *ret)
+{
+    const char *why =
+        backup_paths_find(ret, serving_spec(&req->c->catalog, s), scope, path, &req->mem);
+
+    return !why || REFUSE(req, REJECTED, BYTES_FMT ": %s", BYTES_ARG(s->row.name),
+                          arena_str(&req->mem, wire_text_sanitize(&req->mem, bytes_str(why), 800)));
+}
+
+static bool check_file_restore(struct request_ctx *req, const struct service *s,
+                               const struct backup_scope *scope, const struct backup_path *to)
+{
+    if (to->is_mount)
+        return REFUSE(req, REJECTED,
+                      "that path is a whole mount: `kith restore " BYTES_FMT
+                      "` restores it, and --as PATH puts it into a directory",
+                      BYTES_ARG(s->row.name));
+    struct ulid id = turn_ulid(req->t);
+
+    return check_slot_ready(req, s, scope, &id);
+}
+
+static bool read_files(struct request_ctx *req, const struct restore_backup_file *r, bool restores)
+{
+    const struct backup_scope *scope;
+    struct backup_source source;
+    struct backup_path from, to;
+    const struct service *s;
+
+    if (members_feature_level(req->c->catalog.members) < FEATURE_UNATTENDED)
+        return REFUSE(req, REJECTED,
+                      "some hosts run a version without this feature: upgrade them first");
+    if (r->snapshot.len && r->at_ms)
+        return REFUSE(req, REJECTED, "give a snapshot or a time, not both");
+    if (!find_service(req, r->service, &s) || !find_source(req, s, (struct bytes){0}, &source) ||
+        !(scope = find_scope(req, s, r->slot)) || !find_path(req, s, scope, r->path, &from) ||
+        !find_path(req, s, scope, r->to.len ? r->to : r->path, &to) ||
+        (restores && !check_file_restore(req, s, scope, &to)))
+        return false;
+    if (restores)
+        req->query.timeout_us = BACKUP_FILE_TIMEOUT;
+    if ((restores || node_is_alive(&req->c->catalog, &scope->node)) &&
+        !host_query_route_host(req->queries, req->c, req->t, req->in, &req->query, &scope->node,
+                               restores ? WIRE_RESTORE_BACKUP_FILE : WIRE_GET_BACKUP_FILES))
+        return false;
+    const struct backup_part parts[] = {*from.part, *to.part};
+    struct backup_order order = {.task =
+                                     restores ? BACKUP_TASK_RESTORE_FILE : BACKUP_TASK_LIST_FILES,
+                                 .slot = scope->slot_name,
+                                 .parts = parts,
+                                 .parts_n = 1u + restores,
+                                 .request = turn_ulid(req->t),
+                                 .snapshot = r->snapshot,
+                                 .at_ms = r->at_ms,
+                                 .file = from.file,
+                                 .file_to = to.file};
+
+    return read_repository(req, order, restores ? RESTORES_FILE : LISTS_FILES, &source);
+}
+
+static bool list_files(struct request_ctx *req, const struct get_backup_files *r)
+{
+    struct restore_backup_file same = {.service = r->service,
+                                       .slot = r->slot,
+                                       .snapshot = r->snapshot,
+                                       .at_ms = r->at_ms,
+                                       .path = r->path};
+
+    return read_files(req, &same, /* restores= */ false);
 }
 
 void backup_request_receive(struct host_queries *r, struct context *c, struct turn *t,
@@ -438,6 +528,10 @@ void backup_request_receive(struct host_queries *r, struct context *c, struct tu
         (void)handle_restore(&req, request);
     else if (kind == WIRE_GET_SNAPSHOTS)
         (void)list_snapshots(&req, request);
+    else if (kind == WIRE_GET_BACKUP_FILES)
+        (void)list_files(&req, request);
+    else if (kind == WIRE_RESTORE_BACKUP_FILE)
+        (void)read_files(&req, request, /* restores= */ true);
     else
         (void)read_secrets(&req, request);
     arena_deinit(&req.mem);
@@ -497,7 +591,7 @@ static void set_secrets(const struct context *c, struct turn *t, const struct ho
 bool backup_request_complete(struct host_queries *r, struct context *c, struct turn *t,
                              const struct event_data_moved *e)
 {
-    const uint64_t flags = LISTS_SNAPSHOTS | READS_SECRETS;
+    const uint64_t flags = LISTS_SNAPSHOTS | READS_SECRETS | LISTS_FILES | RESTORES_FILE;
     struct host_query query;
 
     if (!(e->number & flags) || !host_query_take(r, e->number & ~flags, &query))
@@ -506,6 +600,9 @@ bool backup_request_complete(struct host_queries *r, struct context *c, struct t
         host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
     else if (e->number & LISTS_SNAPSHOTS)
         host_query_reply(t, &query, WIRE_SNAPSHOT_LIST, e->result);
+    else if (e->number & (LISTS_FILES | RESTORES_FILE))
+        host_query_reply(t, &query, e->number & LISTS_FILES ? WIRE_BACKUP_FILE_LIST : WIRE_DONE,
+                         e->result);
     else
         set_secrets(c, t, &query, e->result);
     return true;

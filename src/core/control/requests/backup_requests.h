@@ -8,6 +8,7 @@
 #include "core/control/requests/host_query.h"
 
 #define BACKUP_READ_TIMEOUT (100 * KITH_SEC)
+#define BACKUP_FILE_TIMEOUT (6 * KITH_HOUR) /* for the restore of a file or directory */
 
 /* `kind` is that of the message, which may be inside a `forward`. */
 void backup_request_receive(struct host_queries *r, struct context *c, struct turn *t,

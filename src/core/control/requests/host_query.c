@@ -146,7 +146,7 @@ void host_query_relay_response(struct host_queries *queries, struct turn *t,
             response.kind == WIRE_AUDIT_PAGE || response.kind == WIRE_AUDIT_HEADS ||
             response.kind == WIRE_SNAPSHOT_LIST || response.kind == WIRE_MOUNT_REPORT ||
             response.kind == WIRE_ARCHIVE_PART || response.kind == WIRE_DONE ||
-            response.kind == WIRE_FAILED)
+            response.kind == WIRE_BACKUP_FILE_LIST || response.kind == WIRE_FAILED)
             host_query_reply(t, &query, (enum wire_kind)response.kind, response.payload);
     }
     arena_deinit(&mem);

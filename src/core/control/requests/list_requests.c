@@ -3,6 +3,7 @@
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
 #include "core/control/endpoints/endpoint_set.h"
@@ -174,6 +175,9 @@ static void fill_service(const struct endpoint_set *ep, const struct scheduler *
         info->condition = SERVICE_CONDITION_HEALTHY;
     if (!info->problem.len)
         info->problem = describe_crashes(&c->catalog, s, mem);
+    if (!info->problem.len && !s->is_job && stack_holds_cover(c->catalog.state, spec))
+        info->problem = bytes_str(
+            "its clients are held. If `kith import docker` or `kith export docker` has ended, repeat or cancel it");
     if (!info->problem.len) {
         info->problem = explain_broken_rule(&c->catalog, s, ranking);
         if (!info->problem.len)

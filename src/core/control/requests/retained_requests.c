@@ -154,19 +154,33 @@ struct action {
     struct arena mem;
 };
 
+static bool exports_volume(const struct manage_data *r)
+{
+    return r->action == DATA_ACTION_EXPORT && ulid_is_zero(&r->retained);
+}
+
+struct retained_info retained_requests_describe_volume(const struct catalog *c, struct bytes name,
+                                                       struct arena *mem)
+{
+    struct target target = find_target(c, name, mem);
+
+    return ulid_is_zero(&target.ref.id) ? (struct retained_info){0}
+                                        : describe_origin(c, &target.ref, mem);
+}
+
 /* Returns what was not found, or NULL. */
 static const char *resolve_action(struct action *a, const struct catalog *c)
 {
     const struct manage_data *r = &a->request;
     const struct retained_item *item = find_item(c, &r->retained, &a->mem);
 
-    if (r->action == DATA_ACTION_ADOPT || r->action == DATA_ACTION_RESTORE) {
+    if (r->action == DATA_ACTION_ADOPT || r->action == DATA_ACTION_RESTORE || exports_volume(r)) {
         a->target = find_target(c, r->name, &a->mem);
         if (ulid_is_zero(&a->target.ref.id))
             return arena_printf(&a->mem, "there is no volume or data directory " BYTES_FMT,
                                 BYTES_ARG(r->name));
     }
-    if (r->action == DATA_ACTION_ADOPT)
+    if (r->action == DATA_ACTION_ADOPT || exports_volume(r))
         a->item.node = a->target.node;
     else if (item)
         a->item = *item;
@@ -246,6 +260,13 @@ static const char *check_action(struct action *a, const struct context *c)
     const struct volume *v = volumes_get(&catalog->volumes, &a->item.data.origin.id);
     bool is_volume = v && inventory_is_volume(&catalog->volumes, &a->item.data);
 
+    if (exports_volume(&a->request) && members_feature_level(catalog->members) < FEATURE_UNATTENDED)
+        return "some hosts run a version that exports only retained data: upgrade them first";
+    if (exports_volume(&a->request))
+        return !a->request.offset && a->target.volume &&
+                       a->target.volume->state != VOLUME_STATE_READY
+                   ? "it is being created, moved or removed: wait until that has finished"
+                   : NULL;
     if (a->request.action == DATA_ACTION_ADOPT && a->target.volume &&
         volume_is_pooled(a->target.volume) &&
         (a->target.volume->state == VOLUME_STATE_STOPPED ||
@@ -280,6 +301,9 @@ static const char *check_action(struct action *a, const struct context *c)
 static bool is_busy(const struct action *a, const struct inventory_tasks *tasks,
                     const struct context *c)
 {
+    if (exports_volume(&a->request) && !a->request.offset)
+        return tasks->volume_export.query ||
+               (a->target.volume && !fencing_is_pool_open(c, a->target.volume));
     return a->request.action != DATA_ACTION_EXPORT &&
            (tasks->change || c->data_lock.mode != DATA_LOCK_NONE ||
             (a->target.volume && !fencing_is_pool_open(c, a->target.volume)));
@@ -301,9 +325,15 @@ static void start_action(struct action *a, struct inventory_tasks *tasks, struct
                                     .target = a->target.ref,
                                     .is_volume = is_volume};
 
+    if (exports_volume(r) && !r->offset) {
+        struct data_lock lock = make_lock(a, &c->catalog);
+
+        volume_export_begin(&tasks->volume_export, t, &order, &lock, query);
+        return;
+    }
     /* An adoption may replace the files in the pool. */
     if (r->action == DATA_ACTION_RESTORE ||
-        (a->target.volume && volume_is_pooled(a->target.volume)))
+        (r->action == DATA_ACTION_ADOPT && a->target.volume && volume_is_pooled(a->target.volume)))
         c->data_lock = make_lock(a, &c->catalog);
     inventory_start_action(tasks, c, t, order, query);
 }
@@ -322,7 +352,7 @@ static void attach_incident(struct host_query *query, struct action *a, const st
 {
     struct incidents all = incidents_list(c, &a->mem);
 
-    for (uint32_t k = 0; a->request.action != DATA_ACTION_ADOPT && k < all.count; k++) {
+    for (uint32_t k = 0; !ulid_is_zero(&a->request.retained) && k < all.count; k++) {
         if (!ulid_equal(&all.items[k].retained, &a->request.retained))
             continue;
         query->volume = all.items[k].volume->id;
@@ -516,4 +546,15 @@ bool retained_requests_on_result(struct host_queries *queries, const struct cont
     else
         reply_done(t, &query, "done");
     return true;
+}
+
+void retained_requests_on_export_step(struct inventory_tasks *tasks, struct host_queries *queries,
+                                      struct local_instances *locals, struct context *c,
+                                      struct turn *t, const struct event_data_moved *e)
+{
+    struct bytes why = volume_export_on_result(&tasks->volume_export, locals, c, t, e);
+    struct host_query query;
+
+    if (why.len && host_query_take(queries, e->number & ~VOLUME_EXPORT_STEP, &query))
+        host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(why));
 }

@@ -22,4 +22,12 @@ bool retained_requests_on_result(struct host_queries *queries, const struct cont
 struct retained_info retained_requests_describe(const struct catalog *c, const struct ulid *id,
                                                 struct arena *mem);
 
+/* Call with the result of a task that has VOLUME_EXPORT_STEP. */
+void retained_requests_on_export_step(struct inventory_tasks *tasks, struct host_queries *queries,
+                                      struct local_instances *locals, struct context *c,
+                                      struct turn *t, const struct event_data_moved *e);
+/* Like retained_requests_describe(), for the present data of a volume or of SERVICE/SLOT. */
+struct retained_info retained_requests_describe_volume(const struct catalog *c, struct bytes name,
+                                                       struct arena *mem);
+
 #endif

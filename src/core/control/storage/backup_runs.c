@@ -5,6 +5,7 @@
 #include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/health_probes.h"
 #include "core/control/host/launch.h"
@@ -519,7 +520,7 @@ static bool is_backup_due(const struct slot_ctx *v)
     unsigned running = 0;
 
     if (!backup || v->scope->moving || v->c->leaving || v->c->halting ||
-        (!v->is_first_slot && !v->has_repository) ||
+        stack_holds_cover(v->t->state, v->spec) || (!v->is_first_slot && !v->has_repository) ||
         (v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms) &&
          !backup_takeover_is_due(&v->c->catalog, v->service, &v->status, v->now_ms) &&
          !precedes_upgrade(v)) ||

@@ -31,6 +31,7 @@ struct survey {
 void inventory_deinit(struct inventory_tasks *tasks)
 {
     buf_deinit(&tasks->restore);
+    volume_export_deinit(&tasks->volume_export);
 }
 
 /* ---- the order ---- */

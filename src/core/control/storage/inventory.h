@@ -10,7 +10,7 @@
  * One change runs at a time, and no scan meanwhile. It is atomic on the disk, so a restarted daemon does not resume it.
  */
 #include "core/control/common/context.h"
-#include "core/wire/gen/inventory.h"
+#include "core/control/storage/volume_export.h"
 
 #define INVENTORY_INTERVAL       (1 * KITH_MIN)
 #define INVENTORY_FAULT_INTERVAL (2 * KITH_SEC)
@@ -29,6 +29,7 @@ struct inventory_tasks { /* valid when zeroed */
     kith_time scanned_us;
     uint64_t change;    /* the number of the change in progress; 0: none */
     struct buf restore; /* an encoded inventory_order that waits for instances to stop */
+    struct volume_export volume_export;
 };
 
 void inventory_deinit(struct inventory_tasks *tasks);

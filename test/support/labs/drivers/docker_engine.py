@@ -28,9 +28,9 @@ class DockerEngine:
         self.process: subprocess.Popen[bytes]
 
     def __enter__(self) -> "DockerEngine":
-        os.mkdir(self.folder)
+        os.makedirs(self.folder, exist_ok=True)  # it can be entered again, as after a reboot
         script = 'mount -t tmpfs none /run && echo {} >/run/daemon.json && exec "$0" --config-file /run/daemon.json "$@"'
-        with open(self.folder + ".log", "wb") as log:
+        with open(self.folder + ".log", "ab") as log:
             self.process = subprocess.Popen(["nsenter", "--net=" + self.place, "unshare", "--mount", "sh", "-c", script, self.daemon,
                                              "--data-root", self.folder + "/data", "-H", self.env["DOCKER_HOST"]],
                                             env=self.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
