@@ -665,7 +665,8 @@ static int parse_short_flags(struct args *a, int argc, char **argv, int *at, str
             *text == 't' && runs_program(a) ? FLAG_TTY : resolve_file_flag(a, find_letter(*text));
 
         if (id < 0) {
-            buf_printf(why, "unknown flag -%c", *text);
+            buf_printf(why, "unknown flag -%c%s", *text,
+                       runs_program(a) ? "; put -- before the program and its flags" : "");
             return ARGS_BAD;
         }
         if (args_flags[id].type != FLAG_SWITCH || !text[1] || find_letter(text[1]) < 0)

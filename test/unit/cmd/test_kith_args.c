@@ -76,6 +76,7 @@ static void typos_are_reported(void **state)
     refused("--folow", NULL, "did you mean --follow?");
     refused("--zzzzzz", NULL, "unknown flag --zzzzzz");
     refused("-x", NULL, "unknown flag -x");
+    refused("exec", "-l", "unknown flag -l; put -- before the program");
     refused("--addr", NULL, "--addr needs ADDR");
     refused("--sync", "--timeout", "--sync needs PATH, but the flag --timeout follows it");
     refused("--addr", "--output=json", "write --addr=--output=json");
