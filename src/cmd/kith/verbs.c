@@ -534,9 +534,8 @@ static const struct verb verbs[] = {
      "--restore FILE starts a lost cluster again from a `kith backup` file and its cluster.keys. Hosts\n"
      "take over the data of former hosts that they find in /var/lib/kith.\n",
      "kith setup root@web1 root@web2 root@web3", kith_setup},
-    {"remote",
-     "dial|backup|docker|join|configure|survey|restore|reclaim|ports|addresses|inspect|open", 1, 1,
-     0, "run a step that another machine's kith requests over ssh", NULL, NULL, kith_remote},
+    {"remote", "STEP", 1, 1, 0, "run a step that another machine's kith requests over ssh", NULL,
+     NULL, kith_remote},
     {"completion", "bash|zsh|fish", 1, 1, 0, "print a shell completion script", NULL,
      "kith completion bash > /etc/bash_completion.d/kith", kith_completion},
     {"manual", "[markdown]", 0, 1, 0, "print the manual page",

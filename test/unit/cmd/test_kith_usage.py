@@ -62,7 +62,7 @@ def mistakes():
 
 
 def listed(text):
-    return re.findall(r"^  ([a-z-]+(?: [a-z]+)?)  ", text.partition("Global flags:")[0].partition("More commands:")[0], re.M)
+    return re.findall(r"^  ([a-z-]+(?: [a-z][a-z-]*)?)  ", text.partition("Global flags:")[0].partition("More commands:")[0], re.M)
 
 
 def help_texts():
