@@ -96,6 +96,13 @@ static void read_ports(struct docker_container *c, const json_t *inspected, stru
     c->exposed = finish_ports(&exposed, mem);
 }
 
+static int compare_targets(const void *a, const void *b)
+{
+    return strcmp(((const struct docker_mount *)a)->target,
+                  ((const struct docker_mount *)b)->target);
+}
+
+/* Docker lists a container's mounts in a different order each time. */
 static void read_mounts(struct docker_container *c, const json_t *mounts, struct arena *mem)
 {
     const json_t *m;
@@ -108,6 +115,7 @@ static void read_mounts(struct docker_container *c, const json_t *mounts, struct
                               .source = read_text(m, "Source", mem),
                               .target = read_text(m, "Destination", mem),
                               .is_writable = json_is_true(json_object_get(m, "RW"))};
+    qsort(c->mounts, c->mounts_n, sizeof(*c->mounts), compare_targets);
 }
 
 static const char *read_restart_policy(const json_t *inspected, struct arena *mem)

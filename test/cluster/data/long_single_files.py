@@ -57,8 +57,8 @@ def an_export_is_of_one_instant(lab):
             tar.extractall(archive.with_suffix(""))
         db = sqlite3.connect(archive.with_suffix("") / "bank.db")
         acknowledged = int((archive.with_suffix("") / "acknowledged").read_text())
-        expect("the database", db.execute("SELECT (SELECT sum(balance) FROM accounts), n - ? IN (0, 1) FROM commits", [acknowledged]).fetchall(),
-               [(200000, 1)])
+        query = "SELECT (SELECT sum(balance) FROM accounts), n - ? IN (0, 1) FROM commits"
+        expect("the database", db.execute(query, [acknowledged]).fetchall(), [(200000, 1)])
     expect("the process", [i["pid"] for i in json.loads(lab.kith("instances", "bank", "-o", "json"))], [before["pid"]])
     lab.kith("rm", "bank")
 
@@ -74,7 +74,8 @@ def files_are_listed_and_restored(lab):
     a, = list_files("/files/dir/sub/a")
     expect("a file", (a["mode"], a["uid"], a["gid"], a["bytes"], a["modified"][:10]), ("4640", 7, 8, 4, "2020-01-02"))
     described = inside(lab, "stat -c '%u %g %a %Y' /files/dir/sub/a")
-    inside(lab, "busybox rm -r /files/dir; echo new >'/files/[b]*'; echo new >/files/b; echo new >/anonymous/c; busybox ln -s /tmp /files/link")
+    inside(lab, "busybox rm -r /files/dir; echo new >'/files/[b]*'; echo new >/files/b; echo new >/anonymous/c;"
+                "busybox ln -s /tmp /files/link")
     lab.refusal("no longer exists", "backups", "restore-file", "shop-web", "/files/dir/sub/a")
     restore("/files/dir")
     kept = restore("/files/[b]*").split(" in ")[-1].strip()
@@ -96,8 +97,8 @@ def main():
         lab = Backups(cluster)
         cluster.start().wait_alive(60)
         deploy(lab)
-        return story(*(functools.partial(step, lab) for step in (volumes_are_exported, an_export_is_of_one_instant, files_are_listed_and_restored)),
-                     independent=True)
+        steps = (volumes_are_exported, an_export_is_of_one_instant, files_are_listed_and_restored)
+        return story(*(functools.partial(step, lab) for step in steps), independent=True)
 
 
 finish(main)

@@ -58,8 +58,8 @@ def round_trip(host):
 
     def expect_same():
         expect("owners, modes and times", describe_files(site), files)
-        expect("the image, a variable and files", site.inside("sh", "-c", "echo $(cat /version) $PASSWORD $(cat /app.conf /run/secrets/key)"),
-               "1 s3$cret the app.confthe key")
+        expect("the image, a variable and files",
+               site.inside("sh", "-c", "echo $(cat /version) $PASSWORD $(cat /app.conf /run/secrets/key)"), "1 s3$cret the app.confthe key")
         site.expect_writes(visitor)
 
     with Visitor(site.write) as visitor:
@@ -94,7 +94,8 @@ def rehearsal_is_isolated(host):
     """A rehearsal writes to copies of host paths and external volumes, and gets no client."""
     host.docker("volume", "create", "outside")
     mark = "test -z $$KITH_DRILL || { grep -q 0 /absolute/writes && touch /absolute/mark /outside/mark || exit; }; "
-    site = Site(host, "try", {"command": ["sh", "-c", mark + SERVE], "volumes": ["outside:/outside"]}, volumes={"outside": {"external": True}}).up()
+    site = Site(host, "try", {"command": ["sh", "-c", mark + SERVE], "volumes": ["outside:/outside"]},
+                volumes={"outside": {"external": True}}).up()
     host.kith("import", "docker", "try", "--rehearse")
     expect("what production has", site.inside("ls", "/absolute", "/outside").split(), ["/absolute:", "writes", "/outside:"])
     expect("volumes", [v["name"] for v in host.peer.ask("volumes") if v["state"] != "removing" and "outside" in v["name"]], [])
@@ -103,7 +104,8 @@ def rehearsal_is_isolated(host):
 
 def failure_returns_to_docker(host):
     """A service that fails under Kith, or never listens there, gets no client and no job, and Docker continues."""
-    job = {"image": "fails:latest", "command": ["sh", "-c", "test -z $$KITH_INSTANCE || touch /absolute/job"], "x-kith": {"job": {"every": "1s"}},
+    job = {"image": "fails:latest", "command": ["sh", "-c", "test -z $$KITH_INSTANCE || touch /absolute/job"],
+           "x-kith": {"job": {"every": "1s"}},
            "volumes": [str(host.folder / "fails-absolute") + ":/absolute"]}
     late = "test -z $$KITH_INSTANCE || touch /tmp/sick; "
     site = Site(host, "fails", {"command": ["sh", "-c", late + SERVE],
@@ -113,7 +115,8 @@ def failure_returns_to_docker(host):
     site.expect_writes(visitor)
     expect("the policy, and runs of the job", (restart_policy(site), (site.absolute / "job").exists()), ("always", False))
     expect_nothing_left(host, "fails")
-    site.model["services"]["web"].update(command=["sh", "-c", "test -z $$KITH_INSTANCE || exec sleep 999; " + SERVE], stop_grace_period="1s",
+    site.model["services"]["web"].update(command=["sh", "-c", "test -z $$KITH_INSTANCE || exec sleep 999; " + SERVE],
+                                         stop_grace_period="1s",
                                          healthcheck={"disable": True})
     site.save()
     has(host.kith("import", "docker", "fails", "--timeout=10s", status=1), "does not listen on port 80", "stays in Docker")
@@ -222,7 +225,8 @@ def bad_input(host):
     host.docker("run", "--detach", "--name=neighbour", "--network=bad_default", "--volume=bad_named:/shared", "bad:latest")
     (site.path / ".env").write_text("PASSWORD=other\n")
     printed = host.kith("import", "docker", "bad", status=1)
-    has(printed, "volume driven has the driver local with options", "neighbour shares the volume bad_named", "shares the network bad_default",
+    has(printed, "volume driven has the driver local with options", "neighbour shares the volume bad_named",
+        "shares the network bad_default",
         "other values of PASSWORD", "nothing was changed")
     expect_not_in("the output", "s3$cret", printed)
     expect("the start of the container", host.docker("inspect", "--format={{.State.StartedAt}}", "bad-web-1"), started)
@@ -234,7 +238,8 @@ def bad_input(host):
     data = host.folder / "h1/data"
     data.mkdir(exist_ok=True)
     in_host = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=4m none "$0" && exec "$@"', str(data)]
-    done = subprocess.run([*in_host, host.cluster.program("kith"), "import", "docker", "large"], env=host.env, capture_output=True, text=True,
+    done = subprocess.run([*in_host, host.cluster.program("kith"), "import", "docker", "large"], env=host.env,
+                          capture_output=True, text=True,
                           check=False)
     has(done.stderr, "free some space", "nothing was changed")
     expect("containers", host.running_in_docker("large"), ["large-web-1"])
@@ -256,7 +261,8 @@ def import_volumes(host):
     has(site.kith("deploy", "--import-volumes", status=1, DOCKER_HOST="unix://%s/absent" % host.folder), "Docker does not respond")
     site.kith("deploy", "--import-volumes")
     expect("owners, modes and times", describe_files(site), files)
-    expect("the image and the rows", site.inside("cat", "/version", *("/%s/writes" % mount for mount in MOUNTS)).split(), ["10", "0", "0", "0"])
+    expect("the image and the rows", site.inside("cat", "/version", *("/%s/writes" % mount for mount in MOUNTS)).split(),
+           ["10", "0", "0", "0"])
     site.kith("down")
     has(site.kith("deploy", "--import-volumes", status=1), "the cluster has the volume plain_named already")
     site.kith("deploy")

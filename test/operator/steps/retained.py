@@ -93,5 +93,6 @@ def export_volume(world: World) -> None:
     require(world.in_effect and not world.recovering and not world.failing and all(server.build == world.build for server in world.servers))
     expected, archive = set(world.ledgers["orders"].acknowledged), world.directory / f"export{next(world.numbers)}.tar"
     outcome = world.kith("volume export", ORDERS, "--out", str(archive))
-    world.expect_effect("volume-export", outcome, lambda: " ".join(f"write {n} is missing" for n in expected - read_markers(archive)), within_s=0)
+    world.expect_effect("volume-export", outcome,
+                        lambda: " ".join(f"write {n} is missing" for n in expected - read_markers(archive)), within_s=0)
     archive.unlink(missing_ok=True)

@@ -151,7 +151,8 @@ class Site:
         (self.path / "data").mkdir()
         (self.path / ".env").write_text("PASSWORD='s3$cret'\n")
         host.import_image(name + ":latest", "1")
-        service = {"image": name + ":latest", "restart": "always", "ports": ["%d:80" % self.port], "environment": {"PASSWORD": "${PASSWORD}"},
+        service = {"image": name + ":latest", "restart": "always", "ports": ["%d:80" % self.port],
+                   "environment": {"PASSWORD": "${PASSWORD}"},
                    **(web or {})}
         service["volumes"] = ["named:/named", "./data:/relative", "%s:/absolute" % self.absolute, *service.get("volumes", [])]
         self.model = {**more, "services": {"web": service, **more.get("services", {})}, "volumes": {"named": {}, **more.get("volumes", {})}}
