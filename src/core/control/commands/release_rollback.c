@@ -293,6 +293,14 @@ static const char *check_restore(const struct planner *p)
     return "no later release has taken a snapshot: they need `x-kith: {data: {snapshots: N}}`";
 }
 
+static bool has_earlier_data(const struct planner *p, const struct service_spec *earlier)
+{
+    const struct catalog *c = &p->context->catalog;
+    const struct volume *v = snapshot_volume_of(c, earlier);
+
+    return v && release_data_find(c, p->turn->state, p->all, p->target, v, p->mem).snapshot;
+}
+
 /* Returns why the service cannot go back, or NULL. */
 static const char *plan_service(const struct planner *p, const struct release_service *e)
 {
@@ -318,11 +326,12 @@ static const char *plan_service(const struct planner *p, const struct release_se
     if (!p->request->downgrade && !is_restored(p, p->plan->request.specs_n) &&
         (current ? release_is_downgrade(p->turn->state, p->newest, current, earlier)
                  : was_upgraded_since(p, earlier)))
-        return arena_printf(p->mem,
-                            "the earlier image of " BYTES_FMT
-                            " may not be able to read its data: leave "
-                            "it with --keep " BYTES_FMT ", or take it back with --downgrade",
-                            BYTES_ARG(earlier->stack.service), BYTES_ARG(earlier->stack.service));
+        return arena_printf(
+            p->mem,
+            "the earlier image of " BYTES_FMT " may not be able to read its data: leave "
+            "it with --keep " BYTES_FMT ", %sor take it back with --downgrade",
+            BYTES_ARG(earlier->stack.service), BYTES_ARG(earlier->stack.service),
+            has_earlier_data(p, earlier) ? "restore its snapshot with --with-data, " : "");
     struct service_spec *spec = &p->specs[p->plan->request.specs_n++];
 
     *spec = *earlier;

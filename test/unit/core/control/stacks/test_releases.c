@@ -171,7 +171,7 @@ static void a_database_is_downgraded_only_on_request(void **state)
     ROLL_BACK(w, .release = bytes_str("2"));
     assert_true(world_refused(w, "never succeeded"));
     ROLL_BACK(w, );
-    assert_true(world_refused(w, "--keep db"));
+    assert_true(world_refused(w, "--keep db, or"));
     ROLL_BACK(w, .keep = keep, .keep_n = 2);
     assert_true(world_refused(w, "no service bd"));
     ROLL_BACK(w, .keep = keep, .keep_n = 1);
@@ -462,6 +462,19 @@ static void a_rollback_with_data_undoes_a_failed_migration(void **state)
     accepted(w, "db returns to its data from before release 2");
     world_until(w, strcmp(history(w), "3 live, 2 failed, 1 replaced") == 0, SOON);
     assert_true(world_logged(w, "data replaced@", 0) && runs(w, "shop-db", 15));
+    cluster_free(w);
+}
+
+static void a_refused_downgrade_offers_the_snapshot(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+
+    shop_release(w, with_snapshots(16, 1));
+    ROLL_BACK(w, );
+    assert_true(world_refused(w, "restore its snapshot with --with-data"));
+    ROLL_BACK(w, .with_data = true);
+    accepted(w, "db returns to its data from before release 2");
     cluster_free(w);
 }
 
@@ -1097,6 +1110,7 @@ int main(void)
         cmocka_unit_test(a_database_that_was_removed_is_not_downgraded_either),
         cmocka_unit_test(a_migration_starts_only_after_its_snapshot),
         cmocka_unit_test(a_rollback_with_data_undoes_a_failed_migration),
+        cmocka_unit_test(a_refused_downgrade_offers_the_snapshot),
         cmocka_unit_test(a_rollback_with_data_undoes_every_retry_of_a_migration),
         cmocka_unit_test(a_repeated_rollback_discards_no_further_writes),
         cmocka_unit_test(a_rollback_of_a_successful_retry_names_the_failed_migration),
