@@ -45,8 +45,9 @@ const char *docker_engine_run(struct docker_engine *e, kith_time timeout_us,
     const char **all = arena_array(e->mem, argv_n + more_n + 1, sizeof(*all));
     struct buf output = {0}, errors = {0};
 
-    for (size_t i = 0; i < argv_n + more_n; i++)
-        all[i] = i < argv_n ? argv[i] : more[i - argv_n];
+    memcpy(all, argv, argv_n * sizeof(*all));
+    if (more)
+        memcpy(all + argv_n, more, more_n * sizeof(*all));
     struct spawn_plan plan = {.argv = all,
                               .fds = {SPAWN_NULL, SPAWN_PIPE, SPAWN_ERROR_PIPE},
                               .fds_n = 3,

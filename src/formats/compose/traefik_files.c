@@ -314,11 +314,15 @@ void traefik_read_file_provider(struct traefik *t)
 
     if (!option || tree_is_true(t->setting, "ignore_files"))
         return;
-    if (t->proxy && directory)
+    if (!t->proxy) {
+        traefik_refuse_unread(t, option->key_literal, option->at);
+        return;
+    }
+    if (directory)
         list_directory(t, found, directory);
-    else if (t->proxy)
+    else
         tree_put(t->c, found, option->text, TREE_NULL, "");
-    if (!found->count && !(t->proxy && traefik_locate_file(t, option->text)))
+    if (!found->count && !traefik_locate_file(t, option->text))
         traefik_refuse_unread(t, option->key_literal, option->at);
     TREE_EACH (item, found) {
         const char *local = traefik_locate_file(t, item->key);

@@ -83,9 +83,10 @@ static bool look_up(struct lookup *l, bool recursive)
 {
     struct backup_job *job = l->job;
 
-    if (job->order.parts_n != 1u + recursive)
-        return backup_job_fail(job, "the request is incomplete");
-    l->snapshot = restoring_choose(&l->restic, job);
+    if (job->order.parts_n == 1u + recursive)
+        l->snapshot = restoring_choose(&l->restic, job);
+    else
+        backup_job_fail(job, "the request is incomplete");
     if (!l->snapshot)
         return false;
     l->path =
