@@ -834,6 +834,10 @@ def the_rest_of_the_document_was_asked(cluster):
     expect("no backups", get(peer, "/backups"), [])
     expect("a service without backups", [call(peer, method, "/backups/web/" + path)[0]
                                          for method, path in (("GET", "snapshots"), ("POST", "run"), ("POST", "restore"))], [409] * 3)
+    expect("no files of backups", [call(peer, "GET", "/backups/web/files?path=/a")[0],
+                                   call(peer, "POST", "/backups/web/files/restore", {"path": "/a"})[0]], [409] * 2)
+    expect("no volume to export", call(peer, "POST", "/volumes/none/export")[0], 404)
+    expect("no certificate to import", call(peer, "POST", "/certs/import", {"pem": "text"})[0], 409)
     expect("no backups to verify", call(peer, "POST", "/backups/web/actions", {"action": "verify"})[0], 409)
     expect("a hold, and its release",
            [call(peer, "POST", "/backups/holds", {"stack": "later", "release": release})[0] for release in (False, True)], [200] * 2)

@@ -219,7 +219,8 @@ def traefik(page, lab):
 
     page.run("kith ingress set --http-port 8080")
     chain, key = (base64.b64encode(pathlib.Path(path).read_bytes()).decode() for path in lab.certificate("shop.example"))
-    page.terminal.write("acme.json", json.dumps({"ca": {"Certificates": [{"domain": {"main": "shop.example"}, "certificate": chain, "key": key}]}}))
+    page.terminal.write("acme.json",
+                        json.dumps({"ca": {"Certificates": [{"domain": {"main": "shop.example"}, "certificate": chain, "key": key}]}}))
     page.run("kith certs import", shows="imported")
     page.run("kith ingress set --http-port 80 ")
     page.await_output("curl -k --resolve shop.example:443:10.0.0.1 https://shop.example/", "example/web:1")

@@ -82,7 +82,8 @@ def traefik_hands_over(lab):
     eventually("Traefik's certificate", lab.peers, lambda peer: lab.ca.handshake(peer.addr, "shop.example"), serial, 30)
     lab.install_lego()
     host.kith(*lab.ca.enable_words())
-    wait("Kith's own", lambda: lab.ca.handshake(host.addr, "shop.example") != serial and lab.ca.issued.count("shop.example") == 2, 120, 0.05)
+    wait("Kith's own", lambda: lab.ca.handshake(host.addr, "shop.example") != serial and lab.ca.issued.count("shop.example") == 2,
+         120, 0.05)
     await_site(lab, "shop.example", "shop", secure=True)
     expect("a second import", import_files(lab, storage), [("", "unused"), ("shop.example", "kept")])
 
@@ -93,9 +94,11 @@ def pem_files_are_imported(lab):
     chain, key = make_certificate(lab, "*.pem.example")
     other = make_certificate(lab, "other.example")
     windows = write(lab, "windows.key", "\ufeff" + pathlib.Path(key).read_text().replace("\n", "\r\n"))
-    for paths, message in (([chain], "no private key"), ([chain, other[1]], "does not belong"), ([chain, key, other[1]], "several private keys"),
+    for paths, message in (([chain], "no private key"), ([chain, other[1]], "does not belong"),
+                           ([chain, key, other[1]], "several private keys"),
                            (other, "covers no ingress name"), ([write(lab, "empty", "")], "is empty"), ([lab.folder], "cannot read"),
-                           ([write(lab, "text", "hello")], "neither PEM nor valid JSON"), ([write(lab, "none.json", "{}")], "has no certificate"),
+                           ([write(lab, "text", "hello")], "neither PEM nor valid JSON"),
+                           ([write(lab, "none.json", "{}")], "has no certificate"),
                            ([write(lab, "bad.json", '{"a": {"Certificates": [{"key": "*"}]}}')], "lacks its domain")):
         done = lab.peers[0].kith("certs", "import", *paths, check=False)
         expect_in(message, message, done.stdout + done.stderr)
@@ -138,7 +141,8 @@ def a_first_certificate_behind_a_cdn(lab):
     lab.peers[0].kith("ingress", "set", "--trusted-proxies", lab.ca.address)
     lab.await_state("cdn.example", "failing", "No order was placed")
     expect("the site meanwhile", fetch_unverified(lab, lab.ca.address, "cdn.example", "/"), (200, b"cdn"))
-    expect("HTTP, and a name without a route", (lab.get(lab.peers[1], "cdn.example"), fetch_unverified(lab, lab.peers[1].addr, "x.example", "/")),
+    expect("HTTP, and a name without a route",
+           (lab.get(lab.peers[1], "cdn.example"), fetch_unverified(lab, lab.peers[1].addr, "x.example", "/")),
            ((200, "cdn"), (525, b"")))
     lab.ca.intercept = lambda path: None
     lab.peers[0].kith("certs", "retry", "cdn.example")

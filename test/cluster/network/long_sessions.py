@@ -29,7 +29,8 @@ class Web(http.server.BaseHTTPRequestHandler):
                 POLLS.remove(self)
         time.sleep(0.5 * (self.path == "/slow"))
         cookie = b"Set-Cookie: sid=%s\r\n" % uuid.uuid4().hex.encode() * (self.path == "/login")
-        self.wfile.write(b"HTTP/1.1 200 OK\r\n%sContent-Length: 9\r\n\r\n%9d" % (cookie, len(POLLS) if self.path == "/polls" else os.getpid()))
+        self.wfile.write(b"HTTP/1.1 200 OK\r\n%sContent-Length: 9\r\n\r\n%9d"
+                         % (cookie, len(POLLS) if self.path == "/polls" else os.getpid()))
     def log_message(self, *args):
         pass
 server = http.server.ThreadingHTTPServer((sys.argv[1], int(sys.argv[2])), Web)
@@ -74,7 +75,8 @@ def await_instances(lab, name, count):
             responses = [request(peer.addr, "/", [("Host", name)], None) for _ in range(12 * count)]
         return sorted({text if status == 200 else b"" for status, _, text in responses})
 
-    wait("all instances", lambda: (used := [find_used(peer) for peer in lab.peers])[0] == used[1] and len(used[0]) == count and all(used[0]),
+    wait("all instances",
+         lambda: (used := [find_used(peer) for peer in lab.peers])[0] == used[1] and len(used[0]) == count and all(used[0]),
          120, 0.5)
 
 

@@ -10,7 +10,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
+from cluster import Failed, expect_in, finish, on, story, wait  # noqa: E402
 from drivers.pebble import Pebble  # noqa: E402
 from drivers.traefik import describe_container, mock_docker, start_traefik  # noqa: E402
 from long_traefik import PORTS, UNVERIFIED, describe_echo, start_echo  # noqa: E402
@@ -72,7 +72,8 @@ SETS = {
     "wild": [r"R.~.rule=HostRegexp(`^([a-z]+\.)?wild\.example$`)", "R.~.entrypoints=web"],
     "rest": ["R.~.rule=PathPrefix(`/`)", "R.~.entrypoints=web", "R.~.priority=1"],
     "api": ["R.~.rule=PathPrefix(`/shared-api`)", "R.~.entrypoints=web", "R.~.priority=23"],
-    "cloud": [*PLAIN, "R.~.middlewares=~,~-b", r"M.~.redirectregex.regex=http://(.*)/.well-known/(?:card|cal)dav", "M.~.redirectregex.permanent=true",
+    "cloud": [*PLAIN, "R.~.middlewares=~,~-b", r"M.~.redirectregex.regex=http://(.*)/.well-known/(?:card|cal)dav",
+              "M.~.redirectregex.permanent=true",
               "M.~.redirectregex.replacement=http://${1}/remote.php/dav", "M.~-b.redirectregex.regex=http://(.*)/.well-known/webfinger",
               "M.~-b.redirectregex.replacement=http://${1}/index.php/webfinger"],
     "sso": [*PLAIN, OWN, "M.~.forwardauth.address=http://files:9000/verify?from=sso", "M.~.forwardauth.addAuthCookiesToResponse=session"],
@@ -97,7 +98,8 @@ REFUSED = [
 
 def write_proxy(directory, endpoint, files_host):
     proxy = {"image": "traefik:v3", "ports": ["80:80", "443:443"], "labels": PROXY_LABELS,
-             "volumes": ["./traefik.toml:/etc/traefik/traefik.toml", f"./dynamic:{directory}/dynamic", "/var/run/docker.sock:/var/run/docker.sock"]}
+             "volumes": ["./traefik.toml:/etc/traefik/traefik.toml", f"./dynamic:{directory}/dynamic",
+                         "/var/run/docker.sock:/var/run/docker.sock"]}
     for name, text in {"traefik.toml": STATIC, "compose.yaml": json.dumps({"services": {"traefik": proxy}}), **FILES}.items():
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
         (directory / name).write_bytes(text.replace("ENDPOINT", endpoint).replace("DIRECTORY", str(directory))
@@ -131,14 +133,16 @@ def observe(lab, address, port, method, host, path, headers):
 def the_others_are_refused_with_a_remedy(lab):
     """Another entry point, Traefik 1, a pattern that is no wildcard, an unknown middleware, and the network of another service."""
     for keys, remedy in REFUSED:
-        done = lab.peers[0].kith("compose", "config", "-f", write_stack(lab, {"a": {"image": "a", **keys}, "vpn": {"image": "a"}}), check=False)
+        done = lab.peers[0].kith("compose", "config", "-f", write_stack(lab, {"a": {"image": "a", **keys}, "vpn": {"image": "a"}}),
+                                 check=False)
         expect_in("the refusal", remedy, done.stderr)
 
 
 def the_responses_are_the_same(lab):
     """The status, the backend, and the headers of redirects, logins, cookies and CORS. A redeploy needs none of the files."""
     def compare():
-        seen = [(request, *(observe(lab, address, *request) for address in (lab.peers[0].addr, lab.outside_address))) for request in REQUESTS]
+        seen = [(request, *(observe(lab, address, *request) for address in (lab.peers[0].addr, lab.outside_address)))
+                for request in REQUESTS]
         differences = ["%s\n  Kith    %s\n  Traefik %s" % one for one in seen if one[1] != one[2] or one[2][0] in (404, 502)]
         if differences:
             raise Failed("\n".join(differences))

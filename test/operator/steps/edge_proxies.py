@@ -20,7 +20,8 @@ def read_head(server: Server, url: str, *flags: str) -> str:
 
 def await_head(world: World, subject: str, wanted: list[str], url: str, *flags: str) -> None:
     demand(world, "no-effect", subject, persists(lambda: [
-        f"{server.name}: {head!r}" for server in world.servers if not all(map((head := read_head(server, url, *flags)).__contains__, wanted))]))
+        f"{server.name}: {head!r}" for server in world.servers
+        if not all(map((head := read_head(server, url, *flags)).__contains__, wanted))]))
 
 
 def make_certificate(directory: Path, days: int) -> list[str]:
@@ -41,7 +42,8 @@ def moved_site(world: World, use: str) -> None:
     deploy_tenant(world, "moved", "python3 -m http.server -d /tmp 8000", expose=[8000], deploy={"replicas": 2},
                   **extension)
     if use == "sessions":
-        await_head(world, use, [" 200", "set-cookie: kith-moved-app=", "allow-origin: " + ORIGIN], "http://any.example/", f"-H 'Origin: {ORIGIN}'")
+        await_head(world, use, [" 200", "set-cookie: kith-moved-app=", "allow-origin: " + ORIGIN],
+                   "http://any.example/", f"-H 'Origin: {ORIGIN}'")
     elif use == "proxy-protocol" and world.kith("ingress set", "--proxy-protocol", BALANCER).ok:
         await_head(world, use, [" 200"], f"http://office.{NAME}/", "--haproxy-protocol --interface", BALANCER)
         await_head(world, use, [" 400"], f"http://office.{NAME}/", "--haproxy-protocol --interface", CLIENT)

@@ -198,7 +198,8 @@ accepted("service_spec: mesh; mesh_spec: kind port balance header answer_ms", "w
 accepted("mesh_spec: http2 sheds_load require_tls", "empty", mesh="grpc", shed_load=True, require_tls=True)
 accepted("mesh_spec: https client_close sticky; mesh_sticky: enabled cookie secure same_site max_age_ms", "empty", mesh="https",
          client_close="abort", sticky={"cookie": "kith-b-shop", "secure": True, "same_site": "none", "max_age": DAY})
-accepted("route_spec: cors earlier_redirects; route_cors: origins origin_regex methods headers expose_headers credentials max_age_ms", "empty",
+accepted("route_spec: cors earlier_redirects; route_cors: origins origin_regex methods headers expose_headers credentials max_age_ms",
+         "empty",
          ingress={"host": "one.a.example", "redirect_to": [{"regex": "(.*)*'x", "replacement": "%[src]"}, "shop.example"],
                   "cors": {"origins": ["https://%[env(HOME)]"], "origin_regex": "(.*)*' }", "methods": ["if"], "headers": ["*"],
                            "expose_headers": ["unless"], "credentials": True, "max_age": DAY}})
