@@ -9,7 +9,7 @@
 #include "core/wire/gen/inventory.h"
 
 #define VOLUME_EXPORT_PAUSE_MS 10000u
-#define VOLUME_EXPORT_STEP     (UINT64_C(1) << 55) /* a flag in the number of a task */
+#define VOLUME_EXPORT_STEP     (UINT64_C(1) << 52) /* a flag in the number of a task */
 
 struct local_instances;
 
