@@ -48,6 +48,7 @@
 #include "core/state/cluster_time.h"
 #include "core/state/table_schema.h"
 #include "core/wire/gen/run.h"
+#include "core/wire/task_flags.h"
 #include "lib/base/mem.h"
 
 struct control *control_new(const struct members *members)
@@ -588,7 +589,7 @@ void control_on_sample(struct control *c, struct turn *t)
 
 void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
-    if (e->number & VOLUME_EXPORT_STEP) {
+    if (e->number & TASK_FLAG(EXPORT_STEP)) {
         retained_requests_on_export_step(&c->storage.inventory, &c->pending_reads,
                                          &c->local_instances, &c->context, t, e);
         return;

@@ -2,6 +2,7 @@
 
 #include "core/wire/gen/backup.h"
 #include "core/wire/gen/copy.h"
+#include "core/wire/task_flags.h"
 #include "lib/base/copy_limits.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
@@ -106,7 +107,7 @@ static void grow_if_needed(struct pool_watch *w, const struct pool_space *pool, 
 
     if (has_become_full(w, pool))
         w->helpers->done(w->helpers->arg,
-                         &(struct event_data_moved){.number = COPIES_POOL_FULL_NUMBER});
+                         &(struct event_data_moved){.number = TASK_FLAG(POOL_FULL)});
     if (disk_pressure)
         ahead = 0;
     else if (w->full_bytes)

@@ -5,7 +5,7 @@
  * between replication passes. The less free space the pool has, the more often it is measured. A host without a pool
  * image measures nothing. A pool that has had excess space for a while is shrunk.
  *
- * A pool that has run out of space is reported to helpers->done(), with COPIES_POOL_FULL_NUMBER.
+ * A pool that has run out of space is reported to helpers->done(), with TASK_FLAG(POOL_FULL).
  *
  * Measuring a mounted pool reads only the kernel's counters. All disk I/O is left to kith-backup.
  */

@@ -18,7 +18,4 @@
 #define COPIES_WAIT_DEFAULT_MS 30000u
 #define COPIES_WAIT_MAX_MS     600000u
 
-/* The number of an EVENT_DATA_MOVED that answers no effect: the host's pool has run out of space. */
-#define COPIES_POOL_FULL_NUMBER (UINT64_C(1) << 55)
-
 #endif

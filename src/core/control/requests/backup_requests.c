@@ -14,14 +14,9 @@
 #include "core/control/storage/backup_orders.h"
 #include "core/control/storage/timed_restore.h"
 #include "core/wire/frame.h"
+#include "core/wire/task_flags.h"
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
-
-/* A task's number is the id of its host_query ORed with one of these flags. */
-#define LISTS_SNAPSHOTS (UINT64_C(1) << 62)
-#define READS_SECRETS   (UINT64_C(1) << 61)
-#define LISTS_FILES     (UINT64_C(1) << 54)
-#define RESTORES_FILE   (UINT64_C(1) << 53)
 
 #define READERS_MAX 4u /* restic needs about 100 MiB to derive its key */
 
@@ -393,7 +388,7 @@ static bool list_snapshots(struct request_ctx *req, const struct get_snapshots *
     if (req->query.forwarded || !backup_list_scopes(&scopes, &req->c->catalog, s, &req->mem) ||
         ulid_equal(&scopes->node, &req->c->self) || !node_is_alive(&req->c->catalog, &scopes->node))
         return read_repository(req, (struct backup_order){.task = BACKUP_TASK_LIST},
-                               LISTS_SNAPSHOTS, &source);
+                               TASK_FLAG(LISTS_SNAPSHOTS), &source);
     req->query.node = scopes->node;
     host_query_forward(req->queries, req->c, req->t, req->in, &req->query, WIRE_GET_SNAPSHOTS);
     return true;
@@ -409,8 +404,8 @@ static bool read_secrets(struct request_ctx *req, const struct restore_secrets *
 
     if (error)
         return REFUSE(req, REJECTED, "the repository %s", error);
-    return read_repository(req, (struct backup_order){.task = BACKUP_TASK_SECRETS}, READS_SECRETS,
-                           &source);
+    return read_repository(req, (struct backup_order){.task = BACKUP_TASK_SECRETS},
+                           TASK_FLAG(READS_SECRETS), &source);
 }
 
 /* ---- single files ---- */
@@ -487,7 +482,8 @@ static bool read_files(struct request_ctx *req, const struct restore_backup_file
                                  .file = from.file,
                                  .file_to = to.file};
 
-    return read_repository(req, order, restores ? RESTORES_FILE : LISTS_FILES, &source);
+    return read_repository(req, order, restores ? TASK_FLAG(RESTORES_FILE) : TASK_FLAG(LISTS_FILES),
+                           &source);
 }
 
 static bool list_files(struct request_ctx *req, const struct get_backup_files *r)
@@ -591,17 +587,19 @@ static void set_secrets(const struct context *c, struct turn *t, const struct ho
 bool backup_request_complete(struct host_queries *r, struct context *c, struct turn *t,
                              const struct event_data_moved *e)
 {
-    const uint64_t flags = LISTS_SNAPSHOTS | READS_SECRETS | LISTS_FILES | RESTORES_FILE;
+    const uint64_t flags = TASK_FLAG(LISTS_SNAPSHOTS) | TASK_FLAG(READS_SECRETS) |
+                           TASK_FLAG(LISTS_FILES) | TASK_FLAG(RESTORES_FILE);
     struct host_query query;
 
     if (!(e->number & flags) || !host_query_take(r, e->number & ~flags, &query))
         return false;
     if (e->why.len)
         host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
-    else if (e->number & LISTS_SNAPSHOTS)
+    else if (e->number & TASK_FLAG(LISTS_SNAPSHOTS))
         host_query_reply(t, &query, WIRE_SNAPSHOT_LIST, e->result);
-    else if (e->number & (LISTS_FILES | RESTORES_FILE))
-        host_query_reply(t, &query, e->number & LISTS_FILES ? WIRE_BACKUP_FILE_LIST : WIRE_DONE,
+    else if (e->number & (TASK_FLAG(LISTS_FILES) | TASK_FLAG(RESTORES_FILE)))
+        host_query_reply(t, &query,
+                         e->number & TASK_FLAG(LISTS_FILES) ? WIRE_BACKUP_FILE_LIST : WIRE_DONE,
                          e->result);
     else
         set_secrets(c, t, &query, e->result);

@@ -3,10 +3,7 @@
 #include "core/control/catalog/tags.h"
 #include "core/control/common/context.h"
 #include "core/control/stacks/stack_rows.h"
-
-/* An inspection's number is the id of its host_query ORed with these flags. backup_requests.c uses the higher bits. */
-#define INSPECTS_MOUNTS (UINT64_C(1) << 60)
-#define IS_ELIGIBLE     (UINT64_C(1) << 59)
+#include "core/wire/task_flags.h"
 
 static void send_report(struct turn *t, const struct host_query *query,
                         const struct mount_report *report)
@@ -45,7 +42,8 @@ static struct bytes find_directory(const struct context *c, const struct turn *t
 void mount_requests_start(const struct context *c, struct turn *t, uint64_t id,
                           const struct service_spec *spec)
 {
-    uint64_t number = id | INSPECTS_MOUNTS | (is_eligible(c, spec) ? IS_ELIGIBLE : 0);
+    uint64_t number =
+        id | TASK_FLAG(INSPECTS_MOUNTS) | (is_eligible(c, spec) ? TASK_FLAG(IS_ELIGIBLE) : 0);
     struct bytes directory = find_directory(c, t, spec, &t->out->mem);
     struct buf encoded = {0};
 
@@ -83,7 +81,9 @@ void mount_requests_inspect(struct host_queries *queries, struct context *c, str
 
 uint64_t mount_requests_result_id(const struct event_data_moved *e)
 {
-    return (e->number & INSPECTS_MOUNTS) ? e->number & ~(INSPECTS_MOUNTS | IS_ELIGIBLE) : 0;
+    return (e->number & TASK_FLAG(INSPECTS_MOUNTS))
+               ? e->number & ~(TASK_FLAG(INSPECTS_MOUNTS) | TASK_FLAG(IS_ELIGIBLE))
+               : 0;
 }
 
 const struct mount_report *mount_requests_read_result(const struct event_data_moved *e,
@@ -94,7 +94,7 @@ const struct mount_report *mount_requests_read_result(const struct event_data_mo
 
     if (e->why.len || mount_report_decode(report, arena_bytes(mem, e->result), mem, &err) != 0)
         return NULL;
-    report->eligible = (e->number & IS_ELIGIBLE) != 0;
+    report->eligible = (e->number & TASK_FLAG(IS_ELIGIBLE)) != 0;
     return report;
 }
 

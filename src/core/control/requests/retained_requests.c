@@ -13,6 +13,7 @@
 #include "core/control/services/references.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/storage/forced_thaw.h"
+#include "core/wire/task_flags.h"
 #include "core/wire/text.h"
 
 #define ACTION_TIMEOUT (60 * KITH_MIN)
@@ -527,12 +528,12 @@ static bool is_last_part(struct bytes encoded, struct arena *mem)
 bool retained_requests_on_result(struct host_queries *queries, const struct context *c,
                                  struct turn *t, const struct event_data_moved *e)
 {
-    const uint64_t flags = INVENTORY_CHANGE | INVENTORY_EXPORT;
+    const uint64_t flags = TASK_FLAG(INVENTORY_CHANGE) | TASK_FLAG(INVENTORY_EXPORT);
     struct host_query query;
 
     if (!(e->number & flags) || !host_query_take(queries, e->number & ~flags, &query))
-        return (e->number & (flags | INVENTORY_SCAN)) != 0;
-    bool is_export = (e->number & INVENTORY_EXPORT) != 0;
+        return (e->number & (flags | TASK_FLAG(INVENTORY_SCAN))) != 0;
+    bool is_export = (e->number & TASK_FLAG(INVENTORY_EXPORT)) != 0;
 
     if (!e->why.len && !ulid_is_zero(&query.volume) &&
         (!is_export || is_last_part(e->result, &t->out->mem)))
@@ -555,6 +556,6 @@ void retained_requests_on_export_step(struct inventory_tasks *tasks, struct host
     struct bytes why = volume_export_on_result(&tasks->volume_export, locals, c, t, e);
     struct host_query query;
 
-    if (why.len && host_query_take(queries, e->number & ~VOLUME_EXPORT_STEP, &query))
+    if (why.len && host_query_take(queries, e->number & ~TASK_FLAG(EXPORT_STEP), &query))
         host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(why));
 }

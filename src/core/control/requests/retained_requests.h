@@ -22,7 +22,7 @@ bool retained_requests_on_result(struct host_queries *queries, const struct cont
 struct retained_info retained_requests_describe(const struct catalog *c, const struct ulid *id,
                                                 struct arena *mem);
 
-/* Call with the result of a task that has VOLUME_EXPORT_STEP. */
+/* Call with the result of a task that has TASK_FLAG(EXPORT_STEP). */
 void retained_requests_on_export_step(struct inventory_tasks *tasks, struct host_queries *queries,
                                       struct local_instances *locals, struct context *c,
                                       struct turn *t, const struct event_data_moved *e);

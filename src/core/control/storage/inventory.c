@@ -11,6 +11,7 @@
 #include "core/control/storage/backup_orders.h"
 #include "core/state/hash.h"
 #include "core/state/restore.h"
+#include "core/wire/task_flags.h"
 
 #include <string.h>
 
@@ -247,10 +248,11 @@ static void send_order(const struct context *c, struct turn *t, const struct inv
         list_tied_volumes(&pool, c, &t->out->mem);
     backup_order_send(
         t,
-        &(struct backup_order){.task = BACKUP_TASK_INVENTORY,
-                               .workspace = bytes_str((number & INVENTORY_EXPORT) ? "" : WORKSPACE),
-                               .pool = pool,
-                               .inventory = order},
+        &(struct backup_order){
+            .task = BACKUP_TASK_INVENTORY,
+            .workspace = bytes_str((number & TASK_FLAG(INVENTORY_EXPORT)) ? "" : WORKSPACE),
+            .pool = pool,
+            .inventory = order},
         number);
 }
 
@@ -284,7 +286,7 @@ void inventory_tick(struct inventory_tasks *tasks, struct context *c, struct tur
         (hash != tasks->inputs_hash || (tasks->scanned_us && t->now_us >= due_us))) {
         tasks->inputs_hash = hash;
         tasks->is_scanning = true;
-        send_order(c, t, &order, INVENTORY_SCAN | ++tasks->scans);
+        send_order(c, t, &order, TASK_FLAG(INVENTORY_SCAN) | ++tasks->scans);
     }
     end_survey(&s);
 }
@@ -313,11 +315,11 @@ void inventory_start_action(struct inventory_tasks *tasks, struct context *c, st
                             struct inventory_order order, uint64_t query)
 {
     if (order.action == DATA_ACTION_EXPORT) {
-        send_action(c, t, order, INVENTORY_EXPORT | query);
+        send_action(c, t, order, TASK_FLAG(INVENTORY_EXPORT) | query);
         return;
     }
     outdate_scan(tasks);
-    tasks->change = INVENTORY_CHANGE | query;
+    tasks->change = TASK_FLAG(INVENTORY_CHANGE) | query;
     if (c->data_lock.for_retained)
         inventory_order_encode(&tasks->restore, &order);
     else
@@ -399,7 +401,7 @@ void inventory_on_result(struct inventory_tasks *tasks, struct local_instances *
     struct inventory found;
     struct wire_error err;
 
-    if (!is_change && e->number != (INVENTORY_SCAN | tasks->scans))
+    if (!is_change && e->number != (TASK_FLAG(INVENTORY_SCAN) | tasks->scans))
         return;
     if (is_change && c->data_lock.for_retained)
         volume_mounts_unlock(locals, c, t);

@@ -15,11 +15,6 @@
 #define INVENTORY_INTERVAL       (1 * KITH_MIN)
 #define INVENTORY_FAULT_INTERVAL (2 * KITH_SEC)
 
-/* Flags in the number of a task. Except in a scan, the other bits are the id of a host query. */
-#define INVENTORY_SCAN   (UINT64_C(1) << 58)
-#define INVENTORY_CHANGE (UINT64_C(1) << 57)
-#define INVENTORY_EXPORT (UINT64_C(1) << 56)
-
 struct local_instances;
 
 struct inventory_tasks { /* valid when zeroed */

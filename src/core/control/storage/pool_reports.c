@@ -4,6 +4,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/state/journal.h"
+#include "core/wire/task_flags.h"
 #include "lib/base/copy_limits.h"
 
 static void record_full_pool(struct volume_ctx *w)
@@ -83,7 +84,7 @@ void pool_reports_on_result(struct tasks *tasks, struct context *c, struct turn 
     struct volume_ctx w = {.context = c, .turn = t, .draft.base = &c->catalog.volumes};
     const struct task *task = tasks_find_running(tasks, e->number);
 
-    if (e->number == COPIES_POOL_FULL_NUMBER)
+    if (e->number == TASK_FLAG(POOL_FULL))
         record_full_pool(&w);
     else if (task && e->result.len)
         examine_result(&w, task, e->result);

@@ -4,6 +4,7 @@
 #include "core/control/host/volume_mounts.h"
 #include "core/control/storage/backup_orders.h"
 #include "core/control/storage/inventory.h"
+#include "core/wire/task_flags.h"
 
 #define PASSES_MAX 200u /* each takes at least the start of two processes */
 
@@ -23,8 +24,9 @@ static void send_step(struct volume_export *e, struct turn *t, enum export_step 
     inventory.step = e->step = step;
     order.task = BACKUP_TASK_INVENTORY;
     order.inventory = &inventory;
-    backup_order_send(
-        t, &order, e->query | (step == EXPORT_STEP_READ ? INVENTORY_EXPORT : VOLUME_EXPORT_STEP));
+    backup_order_send(t, &order,
+                      e->query | (step == EXPORT_STEP_READ ? TASK_FLAG(INVENTORY_EXPORT)
+                                                           : TASK_FLAG(EXPORT_STEP)));
 }
 
 void volume_export_begin(struct volume_export *e, struct turn *t,
@@ -87,7 +89,7 @@ struct bytes volume_export_on_result(struct volume_export *e, struct local_insta
 {
     struct bytes why = result->why;
 
-    if (!e->query || result->number != (e->query | VOLUME_EXPORT_STEP))
+    if (!e->query || result->number != (e->query | TASK_FLAG(EXPORT_STEP)))
         return (struct bytes){0};
     if (e->step == EXPORT_STEP_CAPTURE)
         end_capture(locals, c, t);

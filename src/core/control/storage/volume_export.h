@@ -9,7 +9,6 @@
 #include "core/wire/gen/inventory.h"
 
 #define VOLUME_EXPORT_PAUSE_MS 10000u
-#define VOLUME_EXPORT_STEP     (UINT64_C(1) << 52) /* a flag in the number of a task */
 
 struct local_instances;
 
@@ -28,7 +27,7 @@ void volume_export_begin(struct volume_export *e, struct turn *t,
                          const struct inventory_order *order, const struct data_lock *lock,
                          uint64_t query);
 
-/* Call with the result of a task that has VOLUME_EXPORT_STEP. Returns why the export has failed, or nothing. */
+/* Call with the result of a task that has TASK_FLAG(EXPORT_STEP). Returns why the export has failed, or nothing. */
 struct bytes volume_export_on_result(struct volume_export *e, struct local_instances *locals,
                                      struct context *c, struct turn *t,
                                      const struct event_data_moved *result);

@@ -3,6 +3,7 @@
 #include "core/wire/gen/copy.h"
 #include "lib/base/copy_limits.h"
 
+#include "core/wire/task_flags.h"
 #include "test.h"
 
 #include <string.h>
@@ -128,7 +129,7 @@ static void test_a_full_pool_degrades_its_volumes(void **state)
     const struct volume_risk *risks;
 
     assert_false(get_info(&s)->pool_was_full);
-    full.event.data_moved.number = COPIES_POOL_FULL_NUMBER;
+    full.event.data_moved.number = TASK_FLAG(POOL_FULL);
     world_later(s.w, s.home, LATENCY, full);
     world_pass(s.w, KITH_SEC);
     assert_int_equal(world_events(s.w, s.home, "pool-full", "ran out of space"), 1);
