@@ -25,14 +25,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct arena mem = {0};
     const struct dockerfile *file =
         dockerfile_parse(bytes_of(data, size), &(struct dockerfile_options){0}, &mem);
-    const bool *has_volumes = arena_array(&mem, file->stages_n + 1, sizeof(bool));
+    const struct image_base *bases = arena_array(&mem, file->stages_n + 1, sizeof(*bases));
 
     check_positions(file);
     for (size_t i = 0; i < sizeof(versions) / sizeof(*versions); i++) {
         const struct image_builder builder = {
             .kind = BUILDER_BUILDAH, .version = versions[i], .uses_chroot = true};
 
-        (void)image_gaps_find(file, &builder, has_volumes, &mem);
+        (void)image_gaps_find(file, &builder, bases, &mem);
         (void)image_gaps_has_unsafe_cache(file, &builder, &mem);
         (void)image_rewrite(file, &builder, /* context= */ NULL, &mem);
     }

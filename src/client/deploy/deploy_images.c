@@ -135,9 +135,16 @@ static const char *describe_gap(const struct built_image *built, const struct im
         gap->remedy);
 }
 
+static bool lists_feature(const struct image_gap *gaps, const char *feature)
+{
+    while (gaps && gaps->feature != feature)
+        gaps = gaps->next;
+    return gaps != NULL;
+}
+
 /* Refuses what is certain to fail or differ, and warns of the rest unless `known` has it. */
 static bool report_gaps(struct deploy_images *d, const struct built_image *built,
-                        const struct image_gap *known)
+                        const struct image_gap *known, bool has_failed)
 {
     struct image_work *w = &d->work;
     const char *refusals = "";
@@ -145,9 +152,9 @@ static bool report_gaps(struct deploy_images *d, const struct built_image *built
     for (const struct image_gap *gap = built->gaps; gap; gap = gap->next) {
         const char *text = describe_gap(built, gap, &w->mem);
 
-        if (known && known->feature == gap->feature)
-            known = known->next;
-        else if (gap->is_certain && !built->recipe.build->ignores_syntax)
+        if (gap->needs_failure ? !has_failed : lists_feature(known, gap->feature))
+            continue;
+        if (gap->is_certain && !built->recipe.build->ignores_syntax)
             refusals = arena_printf(&w->mem, "%s%s\n", refusals, text);
         else
             kith_progress("warning: %s", text);
@@ -199,7 +206,7 @@ static bool prepare_build(struct deploy_images *d, const struct lookup *l, struc
             "warning: %s: a remote Dockerfile is not checked, and %s may build it differently from BuildKit",
             build->service, image_builder_describe(&built->builder, &w->mem));
     return image_builder_check(&built->builder, w, build) &&
-           report_gaps(d, built, /* known= */ NULL);
+           report_gaps(d, built, /* known= */ NULL, /* has_failed= */ false);
 }
 
 static bool run_build(struct image_work *w, struct built_image *built)
@@ -211,21 +218,30 @@ static bool run_build(struct image_work *w, struct built_image *built)
     return image_recipe_build(&built->image, w, &built->builder, &built->recipe);
 }
 
-/* The first build pulls the base images. Their volumes may call for a newer builder, and may be why it has failed. */
+/* The first build pulls the base images. Their settings may need a warning or a newer builder, and may be why it has
+ * failed. */
 static bool build_and_review(struct deploy_images *d, struct builders *all,
                              struct built_image *built)
 {
     struct image_work *w = &d->work;
-    const struct image_gap *known = built->gaps;
-    bool ok = run_build(w, built);
-    const char *why = arena_str(&w->mem, buf_bytes(&w->why));
 
-    if (built->builder.launcher)
-        return ok;
-    choose_builder(d, all, built);
-    if (!report_gaps(d, built, known))
-        return false;
-    return built->builder.launcher ? run_build(w, built) : ok || image_work_fail(w, "%s", why);
+    for (;;) { /* at most twice, because the builder image is never left */
+        const struct image_builder used = built->builder;
+        const struct image_gap *known = built->gaps;
+        bool ok = run_build(w, built);
+        const char *why = arena_str(&w->mem, buf_bytes(&w->why));
+
+        if (used.launcher)
+            select_builder(d, built, &used);
+        else
+            choose_builder(d, all, built);
+        bool is_final = built->builder.launcher == used.launcher;
+
+        if (!report_gaps(d, built, known, is_final && !ok))
+            return false;
+        if (is_final)
+            return ok || image_work_fail(w, "%s", why);
+    }
 }
 
 static bool build_image(struct deploy_images *d, const struct lookup *l, struct builders *all,

@@ -6,11 +6,13 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#define SINCE(minor) BUILDAH_VERSION(1, minor)
-#define UNKNOWN      (IMAGE_GAPS_NEWEST + 1)
-#define ANY_BUILDAH  (BUILDER_CLASSIC + 1)
+#define SINCE(minor)  BUILDAH_VERSION(1, minor)
+#define UNKNOWN       (IMAGE_GAPS_NEWEST + 1)
+#define ANY_BUILDAH   (BUILDER_CLASSIC + 1)
+#define ANCESTORS_MAX 128 /* of a stage that are searched for a variable */
 
 enum feature {
+    ARGUMENT_AFTER_ENV,
     BASE_VOLUME,
     CHECKSUM,
     DEFAULT_IF_UNSET,
@@ -33,6 +35,7 @@ enum feature {
     SECRET_VARIABLE,
     START_INTERVAL,
     SYMBOLIC_MODE,
+    UNMATCHED_WILDCARD,
     UNPACK,
     WORKDIR_OWNER,
     WRITABLE_MOUNT,
@@ -43,12 +46,16 @@ enum {
     CERTAIN = 1,
     /* Docker's classic builder lacks it without an error. It explains the others itself, or has them. */
     CLASSIC = 2,
+    NEEDS_FAILURE = 4,
 };
 
 static const struct {
     const char *name, *remedy;
     unsigned since, flags;
 } features[FEATURES] = {
+    [ARGUMENT_AFTER_ENV] = {"an ARG that overrides an ENV of an earlier step or of the base image",
+                            "later steps get the value of ENV, so rename the ARG", BUILDER_BUILDKIT,
+                            CLASSIC},
     [BASE_VOLUME] = {"a RUN that writes below a VOLUME of the base image",
                      "such writes are lost, so use COPY for them", SINCE(37), CLASSIC},
     [CHECKSUM] = {"ADD --checksum", "check the file with sha256sum in a RUN", SINCE(33), CERTAIN},
@@ -87,23 +94,32 @@ static const struct {
                         "set healthcheck.start_interval in the Compose file", SINCE(37), CERTAIN},
     [SYMBOLIC_MODE] = {"a symbolic mode in --chmod", "write an octal mode, such as 755", UNKNOWN,
                        CERTAIN},
+    [UNMATCHED_WILDCARD] = {"a COPY --from whose wildcards match nothing",
+                            "if that is the error, copy their directory instead", BUILDER_BUILDKIT,
+                            CLASSIC | NEEDS_FAILURE},
     [UNPACK] = {"ADD --unpack", "use COPY, and tar in a RUN", UNKNOWN, CERTAIN},
-    [WORKDIR_OWNER] = {"a new WORKDIR that belongs to USER, if COPY comes first",
-                       "root would own it, so add --chown to the COPY", BUILDER_BUILDKIT, CLASSIC},
+    [WORKDIR_OWNER] = {"a new WORKDIR that belongs to the user of that line",
+                       "it may get another owner, so create it in a RUN before that",
+                       BUILDER_BUILDKIT, CLASSIC},
     [WRITABLE_MOUNT] = {"discarding the writes to a bind mount", "later steps may see them",
                         SINCE(39), 0},
 };
 
 /* What a stage passes on to its children. */
 struct stage_state {
-    bool has_volumes, has_derived_argument, has_user, has_user_workdir;
+    bool has_volumes, has_derived_argument, has_user;
     bool has_changed_argument; /* an ENV follows the derived ARG */
+    /* The names in its own ENV steps. `repeated` has those that are set to their own value. */
+    struct name_index variables, repeated;
+    const struct stage_state *parent;
+    const struct image_base *base;
 };
 
 struct finder {
     const struct image_builder *builder;
     const struct dockerfile_step *step;
     bool is_reported[FEATURES];
+    bool handles_workdirs, has_user_step;
     struct image_gap *gaps, **end;
     struct arena *mem;
 };
@@ -119,7 +135,8 @@ static void require_feature(struct finder *f, enum feature id)
                               .feature = features[id].name,
                               .remedy = features[id].remedy,
                               .since = features[id].since,
-                              .is_certain = features[id].flags & CERTAIN};
+                              .is_certain = features[id].flags & CERTAIN,
+                              .needs_failure = features[id].flags & NEEDS_FAILURE};
     f->end = &gap->next;
     f->is_reported[id] = true;
 }
@@ -206,11 +223,14 @@ static void check_documents(struct finder *f)
 static void check_words(struct finder *f)
 {
     const struct dockerfile_words *words = &f->step->words;
+    bool is_from_stage = dockerfile_find_flag(f->step, "from", f->mem) != NULL;
 
     for (uint32_t i = 0; i < words->count; i++) {
         if (dockerfile_step_is(f->step, "ADD") && i + 1 < words->count &&
             matches("@(git@*:*|git://*|http?(s)://*.git?(#*))", words->items[i]))
             require_feature(f, GIT_SOURCE);
+        if (is_from_stage && i + 1 < words->count && strpbrk(words->items[i], "*?["))
+            require_feature(f, UNMATCHED_WILDCARD);
         if (dockerfile_step_is(f->step, "ARG") &&
             matches("@(TARGET|BUILD)@(PLATFORM|OS|ARCH|VARIANT)", words->items[i]))
             require_feature(f, PLATFORM_ARGUMENT);
@@ -219,20 +239,72 @@ static void check_words(struct finder *f)
 
 /* ---- steps that depend on earlier ones ---- */
 
-/* buildah creates a WORKDIR only in the next step that has files. */
+bool image_gaps_is_user(const char *user)
+{
+    return !matches("?(root|0)?(:*)", user);
+}
+
 static void check_owner(struct finder *f, struct stage_state *s)
 {
     const struct dockerfile_step *step = f->step;
 
-    if (dockerfile_step_is(step, "USER"))
-        s->has_user = !matches("@(root|0)?(:*)", step->arguments);
-    if (dockerfile_step_is(step, "WORKDIR"))
-        s->has_user_workdir = s->has_user;
-    if (dockerfile_step_copies(step) && s->has_user_workdir &&
-        !dockerfile_find_flag(step, "chown", f->mem))
+    if (dockerfile_step_is(step, "USER")) {
+        s->has_user = image_gaps_is_user(step->arguments);
+        f->has_user_step = true;
+    }
+    if (!dockerfile_step_is(step, "WORKDIR") ||
+        (f->handles_workdirs && image_rewrite_workdir_differs(step, f->has_user_step, f->mem)))
+        return;
+    if (f->builder->kind == BUILDER_DOCKER
+            ? s->has_user
+            : image_rewrite_workdir_differs(step, s->has_user, f->mem))
         require_feature(f, WORKDIR_OWNER);
-    if (dockerfile_step_copies(step) || dockerfile_step_is(step, "RUN"))
-        s->has_user_workdir = false;
+}
+
+static struct bytes name_of(const char *assignment)
+{
+    return bytes_of(assignment, strcspn(assignment, "="));
+}
+
+/* `ENV NAME=$NAME` keeps the value of an ARG, so a later ARG without a default has the same one. */
+static void record_variables(struct finder *f, struct stage_state *s)
+{
+    const struct dockerfile_words *words = &f->step->words;
+
+    for (uint32_t i = 0; i < words->count; i++) {
+        struct bytes name = name_of(words->items[i]);
+        bool is_pair = words->items[i][name.len] == '=';
+        const char *value = is_pair                ? words->items[i] + name.len + 1
+                            : i + 1 < words->count ? words->items[i + 1]
+                                                   : "";
+        bool repeats = *value == '$' && bytes_equal(ascii_trim(bytes_str(value + 1), "{}"), name);
+
+        (void)name_index_add(repeats ? &s->repeated : &s->variables, name, f->step, f->mem);
+        if (!is_pair) /* ENV NAME VALUE */
+            return;
+    }
+}
+
+static bool overrides_variable(const struct stage_state *s, const char *argument)
+{
+    struct bytes name = name_of(argument);
+
+    for (uint32_t depth = 0; depth < ANCESTORS_MAX; depth++, s = s->parent) {
+        if (name_index_find(&s->variables, name) ||
+            (argument[name.len] && name_index_find(&s->repeated, name)))
+            return true;
+        if (!s->parent)
+            return name_index_find(&s->base->variables, name) != NULL;
+    }
+    return true;
+}
+
+static void check_arguments(struct finder *f, const struct stage_state *s)
+{
+    for (uint32_t i = 0; i < f->step->words.count; i++) {
+        if (overrides_variable(s, f->step->words.items[i]))
+            require_feature(f, ARGUMENT_AFTER_ENV);
+    }
 }
 
 static void check_step(struct finder *f, struct stage_state *s)
@@ -244,6 +316,10 @@ static void check_step(struct finder *f, struct stage_state *s)
     check_documents(f);
     check_words(f);
     check_owner(f, s);
+    if (dockerfile_step_is(step, "ENV"))
+        record_variables(f, s);
+    if (dockerfile_step_is(step, "ARG") && step->stage)
+        check_arguments(f, s);
     if (dockerfile_step_is(step, "RUN") && s->has_volumes)
         require_feature(f, BASE_VOLUME);
     /* image_rewrite.c repeats the parent's ARG, which then sees the parent's last ENV. */
@@ -255,12 +331,30 @@ static void check_step(struct finder *f, struct stage_state *s)
         s->has_changed_argument = true;
 }
 
+static struct stage_state inherit_state(const struct stage_state *parent)
+{
+    struct stage_state s = *parent;
+
+    s.variables = s.repeated = (struct name_index){0};
+    s.parent = parent;
+    return s;
+}
+
+static struct stage_state begin_state(const struct image_base *base)
+{
+    return (struct stage_state){
+        .has_volumes = base->has_volumes, .has_user = base->has_user, .base = base};
+}
+
 const struct image_gap *image_gaps_find(const struct dockerfile *file,
                                         const struct image_builder *builder,
-                                        const bool *base_has_volumes, struct arena *mem)
+                                        const struct image_base *bases, struct arena *mem)
 {
     struct stage_state *states = arena_array(mem, file->stages_n + 1, sizeof(*states));
-    struct finder f = {.builder = builder, .end = &f.gaps, .mem = mem};
+    struct finder f = {.builder = builder,
+                       .handles_workdirs = image_rewrite_handles_workdirs(file, builder, mem),
+                       .end = &f.gaps,
+                       .mem = mem};
 
     for (f.step = file->steps; f.step; f.step = f.step->next) {
         const struct dockerfile_stage *stage = f.step->stage;
@@ -269,9 +363,8 @@ const struct image_gap *image_gaps_find(const struct dockerfile *file,
         if (stage && !stage->is_used)
             continue;
         if (stage && f.step == stage->from)
-            *s = stage->parent
-                     ? states[stage->parent->index]
-                     : (struct stage_state){.has_volumes = base_has_volumes[stage->index]};
+            *s = stage->parent ? inherit_state(&states[stage->parent->index])
+                               : begin_state(&bases[stage->index]);
         check_step(&f, s);
     }
     return f.gaps;

@@ -19,14 +19,25 @@ struct image_gap {
     unsigned since; /* the first version that has or may have the feature, up to BUILDER_BUILDKIT */
     bool
         is_certain; /* the build fails or differs. Otherwise that depends on what its commands do */
+    bool needs_failure; /* at worst the build fails, so it is worth a message only after that */
     struct image_gap *next;
 };
 
-/* Returns the first use of each feature that the builder lacks, in the order of their lines. `base_has_volumes` has an
- * entry for each stage. */
+/* What is known of a stage's base image. Zero if the builder does not have it. */
+struct image_base {
+    bool has_volumes;
+    bool has_user;               /* other than root */
+    struct name_index variables; /* the names in its environment */
+};
+
+/* Whether USER with this argument may be someone else than root. */
+bool image_gaps_is_user(const char *user);
+
+/* Returns the first use of each feature that the builder lacks, in the order of their lines. `bases` has an entry
+ * for each stage. */
 const struct image_gap *image_gaps_find(const struct dockerfile *file,
                                         const struct image_builder *builder,
-                                        const bool *base_has_volumes, struct arena *mem);
+                                        const struct image_base *bases, struct arena *mem);
 
 /* Whether the builder's cache could miss a change, and yield a stale image. */
 bool image_gaps_has_unsafe_cache(const struct dockerfile *file, const struct image_builder *builder,

@@ -121,21 +121,34 @@ bool image_recipe_read(struct image_recipe *ret, struct image_work *w,
     if (!image_context_read_rules(&ret->context, w) || !read_dockerfile(ret, w))
         return false;
     if (ret->file)
-        ret->base_has_volumes = arena_array(&w->mem, ret->file->stages_n + 1, sizeof(bool));
+        ret->bases = arena_array(&w->mem, ret->file->stages_n + 1, sizeof(*ret->bases));
     return true;
 }
 
 /* ---- gaps ---- */
 
-static bool has_volumes(struct image_work *w, enum builder_kind kind, const char *image)
+static struct image_base inspect_base(struct image_work *w, enum builder_kind kind,
+                                      const char *image)
 {
     json_t *inspected = image_builder_inspect(kind, w, image);
     const json_t *config =
         json_object_get(inspected, kind == BUILDER_BUILDAH ? "config" : "Config");
-    bool found = json_object_size(json_object_get(config, "Volumes")) > 0;
+    const json_t *environment = json_object_get(config, "Env");
+    const char *user = json_string_value(json_object_get(config, "User"));
+    struct image_base base = {.has_volumes =
+                                  json_object_size(json_object_get(config, "Volumes")) > 0,
+                              .has_user = user && image_gaps_is_user(user)};
 
+    for (size_t i = 0; i < json_array_size(environment); i++) {
+        const char *pair = json_string_value(json_array_get(environment, i));
+
+        if (pair)
+            (void)name_index_add(&base.variables,
+                                 arena_bytes(&w->mem, bytes_of(pair, strcspn(pair, "="))), image,
+                                 &w->mem);
+    }
     json_decref(inspected);
-    return found;
+    return base;
 }
 
 const struct image_gap *image_recipe_find_gaps(struct image_recipe *r, struct image_work *w,
@@ -143,14 +156,13 @@ const struct image_gap *image_recipe_find_gaps(struct image_recipe *r, struct im
 {
     if (!r->file)
         return NULL;
-    for (uint32_t i = 0; builder->version < IMAGE_REWRITE_VOLUME_FIXED && i < r->file->stages_n;
-         i++) {
+    for (uint32_t i = 0; i < r->file->stages_n; i++) {
         const struct dockerfile_stage *s = &r->file->stages[i];
 
         if (s->is_used && s->base && !s->parent && strcmp(s->base, "scratch") != 0)
-            r->base_has_volumes[i] = has_volumes(w, builder->kind, s->base);
+            r->bases[i] = inspect_base(w, builder->kind, s->base);
     }
-    return image_gaps_find(r->file, builder, r->base_has_volumes, &w->mem);
+    return image_gaps_find(r->file, builder, r->bases, &w->mem);
 }
 
 bool image_recipe_skips_cache(const struct image_recipe *r, struct image_work *w,

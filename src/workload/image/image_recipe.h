@@ -15,7 +15,7 @@ struct image_recipe {
     const char *file_name;         /* for messages */
     const struct dockerfile *file; /* NULL: it is not on this machine, as in a remote context */
     struct image_context context;  /* has no directory if it is remote */
-    bool *base_has_volumes;        /* for each stage */
+    struct image_base *bases;      /* for each stage */
 };
 
 /* Reads nothing for BuildKit. */

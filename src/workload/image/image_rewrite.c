@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define ARGUMENT_FIXED BUILDAH_VERSION(1, 41)
+#define EMPTY_STAGE    "kith-empty"
 #define PRIVATE        "sharing=private"
 
 struct rewriter {
@@ -13,6 +14,7 @@ struct rewriter {
     const struct image_builder *builder;
     const struct image_context *context;
     unsigned last_run_line;
+    bool handles_workdirs, has_user, needs_empty_stage;
     struct buf out;
     struct buf volumes;     /* the VOLUME steps that wait for the end of the target */
     const char **arguments; /* for each finished stage: the ARG steps of it and its ancestors */
@@ -140,6 +142,70 @@ static void write_excludes(struct rewriter *r, const struct dockerfile_step *ste
     }
 }
 
+/* ---- WORKDIR ---- */
+
+bool image_rewrite_workdir_differs(const struct dockerfile_step *workdir, bool has_user,
+                                   struct arena *mem)
+{
+    if (strcmp(workdir->arguments, "/") == 0)
+        return false;
+    for (const struct dockerfile_step *step = workdir->next; step; step = step->next) {
+        if (dockerfile_step_is(step, "RUN"))
+            return false;
+        if (dockerfile_step_copies(step))
+            return has_user || dockerfile_find_flag(step, "chown", mem) ||
+                   dockerfile_find_flag(step, "chmod", mem);
+        if (dockerfile_step_is(step, "USER") || dockerfile_step_is(step, "WORKDIR") ||
+            dockerfile_step_is(step, "FROM"))
+            return true;
+    }
+    return has_user;
+}
+
+static bool may_be_stage_number(const char *from)
+{
+    return from && (!from[strspn(from, "0123456789")] || strchr(from, '$'));
+}
+
+/* The empty stage comes first, which changes the numbers of the others. The classic builder always creates the
+ * directory for root. */
+bool image_rewrite_handles_workdirs(const struct dockerfile *file,
+                                    const struct image_builder *builder, struct arena *mem)
+{
+    struct dockerfile_mount mount;
+
+    for (const struct dockerfile_step *step = file->steps; step; step = step->next) {
+        if (may_be_stage_number(dockerfile_find_flag(step, "from", mem)))
+            return false;
+        for (uint32_t i = 0; i < step->flags.count; i++) {
+            if (dockerfile_read_mount(&mount, step->flags.items[i], mem) &&
+                may_be_stage_number(mount.from))
+                return false;
+        }
+    }
+    return builder->kind != BUILDER_DOCKER;
+}
+
+/* A COPY of nothing is a step with files that needs no program in the image. */
+static void create_workdir(struct rewriter *r, const struct dockerfile_step *step)
+{
+    if (!r->handles_workdirs || !image_rewrite_workdir_differs(step, r->has_user, r->mem))
+        return;
+    end_line(&r->out);
+    buf_str(&r->out, "COPY --from=" EMPTY_STAGE " / /\n");
+    r->needs_empty_stage = true;
+}
+
+/* Nothing before the first FROM is rewritten, so that has the same position in `text`. */
+static const char *insert_empty_stage(const struct rewriter *r, const char *text)
+{
+    int head = (int)(r->file->stages->from->text.data - r->file->text.data);
+
+    return arena_printf(r->mem,
+                        "%.*sFROM scratch AS " EMPTY_STAGE "\nLABEL " EMPTY_STAGE "=true\n%s", head,
+                        text, text + head);
+}
+
 /* ---- RUN ---- */
 
 /* A locked cache has one user at a time, as a private one has. */
@@ -222,6 +288,9 @@ static void write_step(struct rewriter *r, const struct dockerfile_step *step)
     } else if (!dockerfile_step_copies(step) || !copies_nothing(r, step)) {
         write_other_step(r, step);
     }
+    r->has_user |= dockerfile_step_is(step, "USER");
+    if (dockerfile_step_is(step, "WORKDIR"))
+        create_workdir(r, step);
     if (!step->next || step->next->stage != step->stage)
         finish_stage(r, step->stage);
 }
@@ -235,6 +304,7 @@ const char *image_rewrite(const struct dockerfile *file, const struct image_buil
     if (!file->target)
         return NULL;
     r.last_run_line = find_last_run(file, builder);
+    r.handles_workdirs = image_rewrite_handles_workdirs(file, builder, mem);
     r.arguments = arena_array(mem, file->stages_n, sizeof(*r.arguments));
     for (const struct dockerfile_step *step = file->steps; step; step = step->next) {
         if (!step->stage || !step->stage->is_used)
@@ -247,6 +317,8 @@ const char *image_rewrite(const struct dockerfile *file, const struct image_buil
     const char *ret =
         bytes_equal(buf_bytes(&r.out), file->text) ? NULL : arena_str(mem, buf_bytes(&r.out));
 
+    if (ret && r.needs_empty_stage)
+        ret = insert_empty_stage(&r, ret);
     buf_deinit(&r.out);
     buf_deinit(&r.volumes);
     buf_deinit(&r.own_arguments);

@@ -20,4 +20,12 @@ const char *image_rewrite(const struct dockerfile *file, const struct image_buil
 /* Whether the step's --exclude flags, if any, can be rewritten or need not be. */
 bool image_rewrite_handles_excludes(const struct dockerfile_step *step, struct arena *mem);
 
+/* buildah creates a WORKDIR only in the next step that has files, and for that step's owner. Returns whether that may
+ * differ from creating it at once. `has_user`: the step's user may not be root. */
+bool image_rewrite_workdir_differs(const struct dockerfile_step *workdir, bool has_user,
+                                   struct arena *mem);
+/* Whether such directories are created at once. Only a USER of the file counts for that, and none of a base image. */
+bool image_rewrite_handles_workdirs(const struct dockerfile *file,
+                                    const struct image_builder *builder, struct arena *mem);
+
 #endif

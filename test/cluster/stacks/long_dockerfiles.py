@@ -174,7 +174,7 @@ def rewritten_steps_suit_the_image_too(cluster):
     """The cases that the host's buildah has built have the same result with the builder image."""
     cases = named("only glob, no match", "cache mount private", "RUN writes below VOLUME", "ARG inherited from parent stage",
                   "dockerignore !**/glob", "a bind mount lacks ignored files", "Dockerfile.dockerignore after a rewrite", "secret file",
-                  "HEALTHCHECK", "HEALTHCHECK --start-interval")
+                  "HEALTHCHECK", "HEALTHCHECK --start-interval", "the owners of WORKDIR")
     p = Project(cluster, "again")
     p.use(*[Case(c.name, c.steps + "\nCOPY --link --from=BASE /etc/base /", c.result, c.files, c.build, c.setting) for c in cases])
     expect("builds with the image", p.deploy().count("with buildah 1.43"), len(cases))
@@ -187,6 +187,19 @@ def a_refusal_can_be_overridden(cluster):
     p = Project(cluster, "anyway").use(*named("RUN --network"))
     expect_in("the output", "warning: c0: Dockerfile:2:", p.deploy("--ignore", "build.syntax"))
     expect("the result", p.result(), DOWNLOAD.decode().split())
+    p.remove()
+
+
+def remaining_differences_are_named(cluster):
+    """With both builders: an ARG that an ENV of the base image hides, and wildcards that match nothing in a stage."""
+    p = Project(cluster, "named")
+    for first in ("", NEWEST):
+        p.use(Case("ARG", first + "ARG PATH=/bin:/more\nRUN echo $PATH >/result", ""))
+        expect_in("the output", "does not support an ARG that overrides an ENV", p.deploy("--build-cache", "0"))
+        expect("the result", p.result(), ["/bin"])
+        steps = "FROM BASE AS one\nCOPY a.txt /\nFROM BASE\n" + first + "COPY --from=one /%s* /"
+        expect_not_in("the output", "does not support", p.use(Case("a match", steps % "a.", "")).deploy())
+        expect_in("the output", "whose wildcards match nothing", p.use(Case("no match", steps % "none", "")).deploy(status=1))
     p.remove()
 
 
@@ -294,8 +307,8 @@ def main():
     for fetch in (images.registry_program, unpack_docker, lambda: from_conda("docker-compose", COMPOSE_VERSION)):
         fetch()
     steps = [the_image_is_pulled_only_if_needed, common_syntax_builds, rewritten_steps_suit_the_image_too, a_refusal_can_be_overridden,
-             volumes_of_a_base_image_keep_writes, changed_files_are_built, the_image_stays_in_the_sandbox, cache_mounts_persist,
-             local_buildah_is_never_silent, podman_is_never_silent, classic_docker_is_never_silent]
+             remaining_differences_are_named, volumes_of_a_base_image_keep_writes, changed_files_are_built, the_image_stays_in_the_sandbox,
+             cache_mounts_persist, local_buildah_is_never_silent, podman_is_never_silent, classic_docker_is_never_silent]
     with NetworkedCluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)

@@ -122,6 +122,9 @@ VARIANTS = [
          "COPY --from=one --exclude=*.md --exclude=**/*.json /all/src/ /out/\n" + LIST, "./main.go"),
     Case("--exclude with several sources", "COPY --exclude=a.* --exclude=deep *.txt ./src /out/\n" + LIST, "./b.txt ./main.go ./notes.md"),
     Case("a script with #!", "RUN <<END\n#!/bin/env sh\nword=one\ncat >/result\necho $word >>/result\nEND", "one"),
+    Case("the owners of WORKDIR", "ARG UNUSED\nFROM BASE AS one\nWORKDIR /w/1\nFROM one\nRUN chmod 777 /w\nWORKDIR /w/2\nUSER 12:13\n"
+         "WORKDIR /w/3\nCOPY a.txt .\nWORKDIR /w/4\nUSER 0\nWORKDIR /w/5\nCOPY --chown=12 --chmod=700 a.txt .\n"
+         "RUN stat -c %u:%a /w/* >/result", "0:755 0:755 12:755 12:755 0:755"),
     Case("a shift is no here-document", 'RUN echo $((1<<2)) "<<END" >/result', "4 <<END"),
     Case("a bind mount lacks ignored files", "RUN --mount=type=bind,target=/in ls /in >/result", "app.json b.txt src",
          {".dockerignore": "a.txt\nDockerfile\n"}),

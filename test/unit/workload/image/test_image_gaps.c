@@ -25,7 +25,7 @@ static const struct dockerfile *parse(const char *steps)
 
 static const struct image_gap *find_gaps(const struct image_builder *b, const char *steps)
 {
-    return image_gaps_find(parse(steps), b, (const bool[4]){0}, &mem);
+    return image_gaps_find(parse(steps), b, (const struct image_base[4]){0}, &mem);
 }
 
 static void a_gap_ends_with_its_version(void **state)
@@ -72,7 +72,8 @@ static void what_builds_has_no_gap(void **state)
 static void some_gaps_are_in_every_version(void **state)
 {
     (void)state;
-    assert_int_equal(find_gaps(buildah(99), "USER app\nWORKDIR /a\nCOPY a .")->line, 4);
+    assert_true(find_gaps(buildah(99), "FROM x\nCOPY --from=first /a* /")->needs_failure);
+    assert_null(find_gaps(buildah(99), "FROM x\nCOPY --from=first /a /[id]"));
     assert_int_equal(find_gaps(buildah(99), "COPY <<A /a\n'$B'\nA")->line, 2);
     assert_null(find_gaps(buildah(99), "COPY <<'A' /a\n'$B'\nA"));
 }
@@ -88,7 +89,7 @@ static void classic_docker_explains_its_own_errors(void **state)
 
 static void a_volume_of_the_base_needs_a_run(void **state)
 {
-    const bool has_volumes[] = {true, false};
+    const struct image_base has_volumes[2] = {{.has_volumes = true}};
 
     (void)state;
     assert_null(image_gaps_find(parse("COPY a /"), buildah(28), has_volumes, &mem));
@@ -138,6 +139,53 @@ static void only_what_differs_is_rewritten(void **state)
     assert_string_equal(rewrite(44, "COPY --exclude=a c /"), "unchanged");
 }
 
+static void a_workdir_is_created_at_once_or_named(void **state)
+{
+    static const char *const differing[] = {"WORKDIR /a\nUSER app\nRUN b",
+                                            "WORKDIR /a\nCOPY --chown=app b .",
+                                            "USER app\nWORKDIR /a\nENV A=1\nCOPY b .",
+                                            "USER app\nWORKDIR /a",
+                                            "WORKDIR /a\nWORKDIR /b\nRUN c",
+                                            "WORKDIR /a\nFROM first\nUSER app\nRUN b"};
+    const struct image_base with_user[2] = {{.has_user = true}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(differing) / sizeof(*differing); i++) {
+        assert_non_null(
+            strstr(rewrite(43, differing[i]), "WORKDIR /a\nCOPY --from=kith-empty / /\n"));
+        assert_null(find_gaps(buildah(43), differing[i]));
+        const char *numbered = arena_printf(&mem, "COPY --from=0 c /\n%s", differing[i]);
+
+        assert_string_equal(rewrite(43, numbered), "unchanged");
+        assert_non_null(strstr(find_gaps(buildah(43), numbered)->feature, "WORKDIR"));
+    }
+    assert_string_equal(
+        rewrite(43, "USER app\nWORKDIR /a"),
+        "LABEL kith-empty=true\nFROM x AS first\nUSER app\nWORKDIR /a\nCOPY --from=kith-empty / /\n");
+    assert_string_equal(rewrite(43, "WORKDIR /a\nCOPY b .\nUSER app\nWORKDIR /c\nRUN d"),
+                        "unchanged");
+    assert_non_null(image_gaps_find(parse("WORKDIR /a\nCOPY b ."), buildah(43), with_user, &mem));
+    assert_null(image_gaps_find(parse("WORKDIR /a\nRUN b"), buildah(43), with_user, &mem));
+    assert_non_null(find_gaps(&classic, "USER app\nWORKDIR /a\nRUN b"));
+    assert_null(find_gaps(&classic, "WORKDIR /a\nUSER app\nRUN b"));
+}
+
+static void an_argument_after_its_variable_is_named(void **state)
+{
+    struct image_base bases[2] = {0};
+
+    (void)state;
+    assert_int_equal(find_gaps(buildah(99), "ENV B=1 A=2\nARG C A=3")->line, 3);
+    assert_int_equal(find_gaps(&classic, "ENV A 1\nFROM first\nARG A")->line, 4);
+    assert_non_null(find_gaps(buildah(99), "ARG A\nENV A=$A\nFROM first\nARG A=2"));
+    assert_null(find_gaps(buildah(99), "ARG A\nENV A=${A}\nFROM first\nARG A"));
+    assert_null(find_gaps(buildah(99), "ARG A\nENV A 1 B\nARG B"));
+    assert_null(
+        find_gaps(buildah(99), "FROM first AS b\nENV A=1\nFROM first\nARG A\nCOPY --from=b c /"));
+    (void)name_index_add(&bases->variables, bytes_str("A"), "", &mem);
+    assert_non_null(image_gaps_find(parse("FROM first\nARG A"), buildah(99), bases, &mem));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_gap_ends_with_its_version),
@@ -146,7 +194,9 @@ int main(void)
                                        cmocka_unit_test(classic_docker_explains_its_own_errors),
                                        cmocka_unit_test(a_volume_of_the_base_needs_a_run),
                                        cmocka_unit_test(mounted_files_disable_the_cache),
-                                       cmocka_unit_test(only_what_differs_is_rewritten)};
+                                       cmocka_unit_test(only_what_differs_is_rewritten),
+                                       cmocka_unit_test(a_workdir_is_created_at_once_or_named),
+                                       cmocka_unit_test(an_argument_after_its_variable_is_named)};
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
     arena_deinit(&mem);
