@@ -279,6 +279,62 @@ static int build_all(struct deploy_images *d, const struct lookup *l,
     return kith_failed("nothing was deployed");
 }
 
+/* ---- clones ---- */
+
+/* A built image without a name of its own is called STACK-SERVICE. */
+static const struct image_metadata *find_original(const struct stack_info *source,
+                                                  struct bytes stack, struct bytes name,
+                                                  struct arena *mem)
+{
+    struct bytes prefix = bytes_str(arena_printf(mem, BYTES_FMT "-", BYTES_ARG(stack)));
+    struct bytes renamed = name;
+
+    if (bytes_starts(name, prefix))
+        renamed = bytes_str(arena_printf(mem, BYTES_FMT "%s", BYTES_ARG(source->name),
+                                         arena_str(mem, name) + stack.len));
+    for (const struct image_metadata *i = source->images; i < source->images + source->images_n;
+         i++) {
+        if (i->pushed.len &&
+            (bytes_equal(i->reference, name) || bytes_equal(i->reference, renamed)))
+            return i;
+    }
+    return NULL;
+}
+
+static bool is_built(const struct compose_build *builds, struct bytes name)
+{
+    while (builds && !bytes_equal_str(name, builds->image))
+        builds = builds->next;
+    return builds != NULL;
+}
+
+/* A clone needs `run` on its source, which is also the permission to run the source's images. */
+static int use_original_images(struct connection *conn, struct deploy_images *d,
+                               const struct lookup *l, const struct translated *services)
+{
+    struct arena *mem = &d->work.mem;
+    int status;
+    const struct stack_list *found =
+        connection_request(conn, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(d->clone_source)},
+                           WIRE_STACK_LIST, &status);
+
+    if (!found)
+        return status;
+    for (uint32_t i = 0; found->stacks_n && i < l->request.names_n; i++) {
+        struct bytes name = l->request.names[i];
+        const struct image_metadata *original =
+            find_original(found->stacks, l->request.stack, name, mem);
+
+        if (!original || d->pushed[i].digest.len || is_built(services->builds, name))
+            continue;
+        wire_copy(mem, &image_metadata_struct, &d->pushed[i], original);
+        d->pushed[i].reference = name;
+        kith_progress("note: " BYTES_FMT " gets the image of %s",
+                      BYTES_ARG(services->specs[i].stack.service), d->clone_source);
+    }
+    return KITH_DONE;
+}
+
 int deploy_images_build(struct connection *conn, struct deploy_images *d, struct bytes stack,
                         const struct translated *services)
 {
@@ -295,6 +351,8 @@ int deploy_images_build(struct connection *conn, struct deploy_images *d, struct
     d->pushed = arena_array(mem, services->count, sizeof(*d->pushed));
     for (uint32_t i = 0; i < l.found.images_n; i++)
         d->pushed[i] = l.found.images[i].metadata;
+    if (d->clone_source && (status = use_original_images(conn, d, &l, services)) != KITH_DONE)
+        return status;
     if (services->builds && !d->dry_run)
         return build_all(d, &l, services->builds);
     for (const struct compose_build *b = services->builds; b; b = b->next)

@@ -12,11 +12,12 @@
 
 struct built_image;
 
-/* The caller sets the first three members, zeroes the rest, and frees everything with image_work_deinit(&work). */
+/* The caller sets the first four members, zeroes the rest, and frees everything with image_work_deinit(&work). */
 struct deploy_images {
     const char *builder; /* see pushing_parse_builder() */
     bool dry_run;        /* build nothing, and assume the images of the last build */
     const struct build_sandbox *sandbox; /* NULL: this is not a deploy on a host */
+    const char *clone_source; /* the stack whose images stand in for missing ones; may be NULL */
     struct image_work work;
     struct image_metadata *pushed; /* for struct compose_resolver */
     struct built_image *built;

@@ -407,13 +407,50 @@ static int exclude_written(const struct upload_set *set, struct upload *u)
     return u->excludes_n ? compute_digest(u) : KITH_DONE;
 }
 
+static const struct volume_list *query_volume(struct connection *conn, struct bytes name)
+{
+    struct conn_result res = connection_try(conn, WIRE_GET_VOLUMES,
+                                            &(struct get_volumes){.name = name}, CONN_TIMEOUT_MS);
+
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_VOLUME_LIST ? res.response : NULL;
+}
+
+/* The volume STACK_NAME becomes a copy of SOURCE_NAME, if that exists. */
+static bool will_be_cloned(const struct upload_set *set, struct connection *conn, struct upload *u)
+{
+    struct bytes volume = u->seed_mount->volume;
+
+    if (!set->clone_source ||
+        !bytes_starts(volume,
+                      bytes_str(arena_printf(&u->mem, BYTES_FMT "_", BYTES_ARG(u->blob.stack)))))
+        return false;
+    const struct volume_list *list =
+        query_volume(conn, bytes_str(arena_printf(&u->mem, "%s%s", set->clone_source,
+                                                  arena_str(&u->mem, volume) + u->blob.stack.len)));
+
+    return list && list->volumes_n && list->volumes->state != VOLUME_STATE_REMOVING &&
+           bytes_equal_str(list->volumes->stack, set->clone_source);
+}
+
+static int drop_seed(const struct upload_set *set, struct upload *u)
+{
+    if (u->sync_requested)
+        return kith_failed(
+            "--sync %s: its volume starts as a copy from %s: deploy the clone first, and then sync",
+            display_path(set, u->path), set->clone_source);
+    if (!find_packed(u))
+        kith_progress("note: %s is not uploaded, because its volume starts as a copy from %s",
+                      display_path(set, u->path), set->clone_source);
+    u->skip = true;
+    u->seed_mount->seed = (struct bytes){0};
+    return KITH_DONE;
+}
+
 static int keep_seed(const struct upload_set *set, struct connection *conn, struct upload *u)
 {
-    struct conn_result res =
-        connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){.name = u->seed_mount->volume},
-                       CONN_TIMEOUT_MS);
-    const struct volume_list *list =
-        res.result == KITH_CLIENT_OK && res.kind == WIRE_VOLUME_LIST ? res.response : NULL;
+    if (will_be_cloned(set, conn, u))
+        return drop_seed(set, u);
+    const struct volume_list *list = query_volume(conn, u->seed_mount->volume);
 
     /* Upload the seed if the volume is absent, or is still being created: the earlier upload may have been lost. */
     if (!list || !list->volumes_n || list->volumes->state == VOLUME_STATE_CREATING)

@@ -19,8 +19,10 @@ struct upload;
 struct upload_set {
     struct upload *first;
     const char *hidden_prefix; /* messages omit it from paths; may be NULL */
-    bool can_sync;             /* the command has --sync, so warnings may suggest it */
-    bool has_old_hosts;        /* some hosts sync without an index */
+    const char *
+        clone_source; /* the stack whose volumes fill the new ones, instead of seeds; may be NULL */
+    bool can_sync;    /* the command has --sync, so warnings may suggest it */
+    bool has_old_hosts; /* some hosts sync without an index */
 };
 
 void upload_set_deinit(struct upload_set *set);

@@ -2,6 +2,7 @@
 """Snapshots of a SQLite database and rollbacks with its data, on two hosts with real btrfs pools."""
 import json
 import os
+import pathlib
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
@@ -128,15 +129,47 @@ def a_stack_is_cloned(cluster):
         expect_in(said, reason, said)
 
 
+def a_clone_needs_no_uploads(cluster):
+    """It gets the pushed images of its source, which outlast that stack, and not the local files of a cloned volume."""
+    project = pathlib.Path(cluster.folder, "site")
+    (project / "data").mkdir(parents=True)
+    (project / "data/mark").write_text("live")
+    service = {"command": ["sleep", "9999"], "stop_signal": "SIGKILL", "network_mode": "none", "user": "0", "volumes": ["/usr:/usr:ro"]}
+    (project / "compose.yaml").write_text(json.dumps({"services": {
+        "web": {**service, "build": ".", "volumes": ["/usr:/usr:ro", "./data:/data"], "x-kith": {"data": {"snapshots": 1}}},
+        "worker": {**service, "image": "worker:1"}}}))
+
+    def deploy(name, *flags, **options):
+        return cluster.run("deploy", "-f", str(project / "compose.yaml"), "-p", name, "--no-build", *flags, **options)
+
+    for name in ("live-web", "worker:1"):
+        cluster.run("push", cluster.image, "--as", name, "-p", "live")
+    deploy("live")
+    (project / "data/mark").write_text("only on the laptop")
+    expect_in("the refusal", "clone first", deploy("copy", "--clone-from", "live", "--sync", str(project / "data"), check=False).stderr)
+    said = deploy("copy", "--clone-from", "live", check=False)
+    expect(said.stderr, said.returncode, 0)
+    for part in ("web gets the image of live", "worker gets the image of live", "data is not uploaded"):
+        expect_in("the output", part, said.stderr)
+    blobs = [path.read_bytes() for peer in cluster.peers for path in pathlib.Path(peer.data).glob("data/_blobs/*/blob")]
+    expect("uploads of the local file", {b"only on the laptop" in blob for blob in blobs}, {False})
+    cluster.run("down", "live", "--volumes")
+    expect("changes of the next deploy", {step["action"] for step in cluster.running()[0].ask(
+        "deploy", "-f", str(project / "compose.yaml"), "-p", "copy", "--no-build", "--dry-run")}, {"unchanged"})
+    cluster.run("restart", "copy-web", "--wait")
+    expect("the clone's data", cluster.run("exec", "copy-web", "--", "cat", "/data/mark"), "live")
+
+
 STEPS = (a_rollback_without_a_snapshot_is_refused, a_rollback_brings_the_data_back, a_snapshot_on_request_is_restored,
-         a_failed_snapshot_is_reported, the_standby_follows_a_rollback, snapshots_go_with_their_volume, a_stack_is_cloned)
+         a_failed_snapshot_is_reported, the_standby_follows_a_rollback, snapshots_go_with_their_volume, a_stack_is_cloned,
+         a_clone_needs_no_uploads)
 
 
 def main():
     with CopyCluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
-        return story(*on(cluster, *STEPS))
+        return story(*on(cluster, *(step for step in STEPS if step.__name__ in sys.argv[1:] or not sys.argv[1:])))
 
 
 if __name__ == "__main__":

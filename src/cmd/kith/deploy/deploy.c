@@ -201,6 +201,7 @@ static int pack_local_files(struct kith *k, struct deploy_state *d)
                              d->archive ? sent_project_locate(&d->archive->project, path) : path))
             return KITH_FAILED;
     }
+    k->uploads.clone_source = d->images.clone_source;
     k->uploads.has_old_hosts = d->options.mounts.has_old_hosts;
     if (upload_keep_seeds(&k->uploads, &k->conn))
         return KITH_FAILED;
@@ -533,14 +534,15 @@ static void init_deploy(struct deploy_state *d, struct kith *k, enum docker_inte
 {
     bool dry_run = args_has(&k->args, FLAG_DRY_RUN);
 
-    *d =
-        (struct deploy_state){.c.mem = &d->mem,
-                              .images = {.builder = k->args.text[FLAG_BUILDER], .dry_run = dry_run},
-                              .docker = {.conn = &k->conn,
-                                         .engine.mem = &d->mem,
-                                         .intent = intent,
-                                         .force = args_has(&k->args, FLAG_FORCE),
-                                         .dry_run = dry_run}};
+    *d = (struct deploy_state){.c.mem = &d->mem,
+                               .images = {.builder = k->args.text[FLAG_BUILDER],
+                                          .dry_run = dry_run,
+                                          .clone_source = k->args.text[FLAG_CLONE_FROM]},
+                               .docker = {.conn = &k->conn,
+                                          .engine.mem = &d->mem,
+                                          .intent = intent,
+                                          .force = args_has(&k->args, FLAG_FORCE),
+                                          .dry_run = dry_run}};
 }
 
 int kith_deploy(struct kith *k)
