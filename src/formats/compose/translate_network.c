@@ -239,6 +239,22 @@ static void add_named_port(struct translation *t, struct port_spec *ports, const
                                        .container_port = (uint16_t)number};
 }
 
+static bool is_image_unknown(const struct translation *t)
+{
+    return !t->image || bytes_equal_str(t->image->digest, COMPOSE_UNBUILT);
+}
+
+/* The image may expose the ports that routes name, so they are checked only once it is known. */
+static void assume_route_ports(struct translation *t, struct port_spec *ports)
+{
+    const struct tree *ingress = tree_find(t->service, "x-kith.ingress"), *route;
+
+    if (ingress && ingress->kind == TREE_MAP)
+        add_named_port(t, ports, tree_text(ingress, "port"));
+    TREE_EACH (route, ingress && ingress->kind == TREE_LIST ? ingress : NULL)
+        add_named_port(t, ports, tree_text(route, "port"));
+}
+
 /* Traefik's default is the lowest port, which may be one of the image. See traefik.h. */
 static void choose_route_ports(struct translation *t, struct port_spec *ports)
 {
@@ -251,7 +267,7 @@ static void choose_route_ports(struct translation *t, struct port_spec *ports)
         if (!port || port->kind != TREE_NULL)
             continue;
         /* A placeholder, so that the route is validated before the image is known. */
-        if (!t->spec->ports_n && (!t->image || bytes_equal_str(t->image->digest, COMPOSE_UNBUILT)))
+        if (!t->spec->ports_n && is_image_unknown(t))
             add_named_port(t, ports, "80");
         if (!t->spec->ports_n)
             compose_error(
@@ -281,6 +297,8 @@ static void translate_named_ports(struct translation *t)
         add_named_port(t, ports, arena_str(t->mem, t->image->ports[i]));
     if (tree_find(t->project->model, "x-kith.traefik"))
         choose_route_ports(t, ports);
+    if (is_image_unknown(t))
+        assume_route_ports(t, ports);
 }
 
 void translate_network(struct translation *t)

@@ -227,7 +227,8 @@ static void check_port(struct schema_context *c, struct service_spec *spec,
             BYTES_ARG(key->key));
     else if (!has_port(spec, m->port))
         spec_error(c->errors, key->at,
-                   BYTES_FMT ": there is no port " BYTES_FMT "; declare it in ports%s%s",
+                   BYTES_FMT ": there is no port " BYTES_FMT
+                             "; declare it in ports, or with expose in a Compose file%s%s",
                    BYTES_ARG(key->key), BYTES_ARG(m->port), names.len ? ", or choose one of " : "",
                    buf_cstr(&names));
     buf_deinit(&names);

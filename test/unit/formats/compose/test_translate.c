@@ -384,6 +384,26 @@ static void an_ingress_name_implies_the_mesh(void **state)
 #define ROUTED(keys)                                                                               \
     "services:\n  a: {image: a, ports: ['81:80'], x-kith: {ingress: {host: a.example, " keys "}}}\n"
 
+static void a_route_may_name_a_port_of_the_image(void **state)
+{
+    static const char *const texts[] = {
+        "services: {a: {image: a, x-kith: {ingress: {host: a.example, port: 3000}}}}",
+        "services: {a: {image: a, expose: [80], x-kith: {ingress: [{host: a.example, port: 3000}, {host: b.example, port: 80}]}}}"};
+    struct bytes port = bytes_str("3000/tcp");
+    struct image_metadata image = {
+        .reference = bytes_str("a"), .digest = bytes_str(DIGEST), .ports = &port};
+    const struct translate_options resolved = {.images = &image, .images_n = 1};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+        assert_text(plain(texts[i])->mesh.port, "p3000");
+        image.ports_n = 1;
+        assert_text(translate(texts[i], resolved)->mesh.port, "p3000");
+        image.ports_n = 0;
+        refuse(texts[i], resolved, "there is no port 3000; declare it in ports, or with expose");
+    }
+}
+
 static void routes_refer_to_the_project(void **state)
 {
     (void)state;
@@ -753,6 +773,7 @@ int main(void)
         cmocka_unit_test(extension_scalars_keep_their_spelling),
         cmocka_unit_test(an_ingress_name_implies_the_mesh),
         cmocka_unit_test(routes_refer_to_the_project),
+        cmocka_unit_test(a_route_may_name_a_port_of_the_image),
         cmocka_unit_test(logging_options_set_the_retention),
         cmocka_unit_test(restart_policies_are_dockers),
         cmocka_unit_test(a_migration_is_one_in_a_partial_deploy_too),

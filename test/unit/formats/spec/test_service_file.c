@@ -369,8 +369,9 @@ static void test_unimplemented_features_are_rejected(void **state)
     refuse(
         LEAST "ports: {a: auto, b: auto}\ningress: shop.example\n",
         "4:10: ingress: the service has several ports (a, b); choose one with ingress.port or mesh: {http: NAME}");
-    refuse(LEAST "ports: {a: 80}\ningress: {host: a.example, port: 81}\n",
-           "4:10: ingress: there is no port 81; declare it in ports, or choose one of a");
+    refuse(
+        LEAST "ports: {a: 80}\ningress: {host: a.example, port: 81}\n",
+        "4:10: ingress: there is no port 81; declare it in ports, or with expose in a Compose file, or choose one of a");
     refuse(
         LEAST "ports: {a: 80, b: 81}\ningress: {host: a.example, port: 82}\nmesh: {http: a}\n",
         "4:34: ingress.port: there is no port 82; declare it in ports, or with expose in a Compose file");
