@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Sticky sessions, clients that leave, HTTPS backends and the route for all names, on two hosts seen from outside."""
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -111,6 +112,32 @@ def the_cookie_leads_to_one_instance(lab):
                (remaining, [" Path=/; Max-Age=3600; HttpOnly; Secure; SameSite=Lax"]))
 
 
+def pages_get_their_assets_during_an_update(lab):
+    """A page and its asset come from one instance. Only the stop of an old instance between the two can separate them."""
+    def visit():
+        browser = Browser(lab, "assets.example")
+        page = browser.get()
+        browser.turn -= 1  # a browser stays on its host
+        return page, browser.get("/asset")
+
+    def is_updated():
+        visits.extend(visit() for _ in range(10))
+        pages = {page for page, _ in visits[-10:]}
+        return len(pages) == 2 and not pages & old
+
+    settings, visits = {"count": 2, "sticky": True, "balance": "round-robin"}, []
+    apply(lab, "assets", **settings)
+    await_instances(lab, "assets.example", 2)
+    old = set(expect_sticky(lab, "assets.example", 2))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        update = pool.submit(apply, lab, "assets", env={"VERSION": "2"}, **settings)
+        wait("the new instances", is_updated, 120, 0.01)
+        update.result()
+    separated = [page for page, asset in visits if page != asset]
+    expect("separated pages %s of %d" % (separated, len(visits)), set(separated) <= old and len(separated) <= 2 * len(lab.peers), True)
+    lab.peers[0].kith("rm", "assets")
+
+
 def a_client_stays_with_its_canary(lab):
     """Otherwise each request would draw its version again."""
     apply(lab, "next", sticky=True)
@@ -164,6 +191,15 @@ def a_backend_may_use_https(lab):
     await_instances(lab, "secure.example", 2)
 
 
+def one_protocol_for_two_ports_is_named(lab):
+    """A route to the HTTP/1.1 port of a gRPC service cannot work."""
+    routes = [{"host": "rpc.example", "port": "rpc"}, {"host": "admin.example", "port": "http"}]
+    for mesh, warns in (("grpc", True), ("http", False)):
+        done = apply(lab, "rpc", count=0, ports={"rpc": "auto", "http": "auto"}, mesh={mesh: "rpc"}, ingress=routes, check=False)
+        expect(done.stderr, (done.returncode, "use HTTP/2 for all ports" in done.stdout + done.stderr), (0, warns))
+    lab.peers[0].kith("rm", "rpc")
+
+
 def other_names_get_the_route_for_all(lab):
     """A name with routes keeps all its paths, and no spelling of a protected name gets past its rules."""
     apply(lab, "rest", ingress=[{"host": "*"}, {"host": "closed.example", "allow_from": ["192.0.2.0/24"]},
@@ -185,7 +221,8 @@ def main():
         pathlib.Path(lab.application).write_text(APPLICATION, encoding="utf-8")
         lab.start().wait_alive(90)
         return story(*on(lab, the_cookie_leads_to_one_instance, a_client_stays_with_its_canary, a_login_survives_balancing_by_its_cookie,
-                         the_application_learns_that_its_client_has_left, a_backend_may_use_https, other_names_get_the_route_for_all))
+                         the_application_learns_that_its_client_has_left, a_backend_may_use_https, other_names_get_the_route_for_all,
+                         pages_get_their_assets_during_an_update, one_protocol_for_two_ports_is_named))
 
 
 if __name__ == "__main__":

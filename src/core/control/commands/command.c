@@ -25,6 +25,7 @@
 #include "core/control/services/edges.h"
 #include "core/control/services/references.h"
 #include "core/wire/image_reference.h"
+#include "core/wire/route_rules.h"
 
 /* The row of table cluster that makes all daemons exit. */
 #define HALT_KEY     "halt"
@@ -258,6 +259,37 @@ static void warn_of_omitted_data(struct cmd_txn *cmd, const struct apply *reques
     }
 }
 
+/* Returns the first port other than that of `mesh` to which a route forwards, or nothing. */
+static struct bytes find_other_routed_port(const struct mesh_spec *m)
+{
+    for (uint32_t k = 0; k < m->routes_n; k++) {
+        const struct route_spec *r = &m->routes[k];
+
+        if (r->port.len && !bytes_equal(r->port, m->port) && !route_always_redirects(r))
+            return r->port;
+    }
+    return (struct bytes){0};
+}
+
+/* The other port may well use the same protocol, so this is no error. */
+static void warn_of_protocols(struct cmd_txn *cmd, const struct apply *request)
+{
+    for (uint32_t k = 0, warnings = 0; k < request->specs_n && warnings < WARNINGS_MAX; k++) {
+        const struct mesh_spec *m = &request->specs[k].mesh;
+        struct bytes port = m->http2 || m->https ? find_other_routed_port(m) : (struct bytes){0};
+
+        if (!port.len)
+            continue;
+        buf_printf(&cmd->text,
+                   "; warning: the routes of " BYTES_FMT
+                   " use %s for all ports, so they fail if " BYTES_FMT " or " BYTES_FMT
+                   " serves only plain HTTP/1.1",
+                   BYTES_ARG(request->specs[k].name), m->http2 ? "HTTP/2" : "HTTPS",
+                   BYTES_ARG(m->port), BYTES_ARG(port));
+        warnings++;
+    }
+}
+
 static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
@@ -278,6 +310,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         release_draft_commit(&release);
         warn_of_omitted_data(cmd, request);
         warn_of_references(cmd, request);
+        warn_of_protocols(cmd, request);
         warn_of_old_host(cmd, request);
         if (!request->deployment ||
             cmd->meta.rollback_target.len) /* a deploy has that in its plan */
