@@ -3,6 +3,8 @@
 #include "client/docker/docker_checks.h"
 #include "client/docker/docker_mounts.h"
 #include "client/docker/docker_rehearsal.h"
+#include "core/control/placement/path_placement.h"
+#include "lib/base/name_syntax.h"
 
 #include <stdarg.h>
 #include <string.h>
@@ -152,6 +154,47 @@ void docker_project_adjust(struct docker_project *p, const struct translated *se
         docker_mounts_name_anonymous(p, services, mounts);
 }
 
+static bool is_pinned_elsewhere(const struct service_spec *spec, struct bytes host)
+{
+    for (uint32_t k = 0; k < spec->require_n; k++) {
+        if (bytes_equal_str(spec->require[k].key, HOST_NAME_TAG) &&
+            !bytes_equal(spec->require[k].value, host))
+            return true;
+    }
+    return false;
+}
+
+/* A deploy guesses the host of a path from its contents. An import knows it, also if the path is still empty. */
+static int pin_to_engine(struct docker_project *p, struct translated *services)
+{
+    int status;
+    const struct info *host =
+        connection_request(p->conn, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
+
+    for (uint32_t i = 0; host && host->members_known > 1 && i < services->count; i++) {
+        struct service_spec *spec = &services->specs[i];
+        const char *name = arena_str(p->engine.mem, spec->stack.service);
+
+        if (!path_placement_applies(spec)) {
+            if (spec->network.mode == NETWORK_MODE_HOST && !spec->every_host && !spec->require_n)
+                docker_project_refuse(
+                    p,
+                    "%s uses the host's network, and may start on another host: add `deploy: "
+                    "{placement: {constraints: [node.hostname == " BYTES_FMT "]}}`",
+                    name, BYTES_ARG(host->name));
+        } else if (is_pinned_elsewhere(spec, host->name)) {
+            docker_project_refuse(p,
+                                  "%s uses paths of " BYTES_FMT
+                                  ", but its placement constraint names another host",
+                                  name, BYTES_ARG(host->name));
+        } else if (compose_pin_to_host(spec, host->name, p->engine.mem)) {
+            kith_progress("note: %s stays on " BYTES_FMT ", which has its host paths", name,
+                          BYTES_ARG(host->name));
+        }
+    }
+    return status;
+}
+
 int docker_project_plan(struct docker_project *p, struct translated *services)
 {
     if (!p->is_surveyed)
@@ -159,6 +202,8 @@ int docker_project_plan(struct docker_project *p, struct translated *services)
     if (p->intent == DOCKER_REHEARSAL && docker_rehearsal_isolate(p, services) != KITH_DONE)
         return KITH_FAILED;
     if (docker_mounts_plan(p, services) != KITH_DONE || docker_checks_run(p, services) != KITH_DONE)
+        return KITH_FAILED;
+    if (docker_project_moves(p) && pin_to_engine(p, services) != KITH_DONE)
         return KITH_FAILED;
     return docker_project_conclude(p);
 }

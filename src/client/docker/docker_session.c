@@ -190,6 +190,7 @@ int docker_session_open(struct docker_session *ret, struct connection *conn, con
     if (!host)
         return status;
     ret->node = host->id;
+    ret->host = arena_str(mem, host->name);
     ret->data = find_data_directory(docker_session_find_socket(conn), mem);
     const char *directory = arena_printf(mem, "%s/transfers", ret->data);
 

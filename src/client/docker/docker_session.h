@@ -24,6 +24,7 @@ struct docker_session {
     const char *stack;
     const char *data; /* the daemon's directory */
     struct ulid node;
+    const char *host; /* the name of that node */
     const char *journal_path;
     json_t *journal; /* an object; empty if there is no file */
 };

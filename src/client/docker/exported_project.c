@@ -2,6 +2,7 @@
 
 #include "client/deploy/local_project.h"
 #include "core/control/catalog/spec_cache.h"
+#include "core/control/placement/path_placement.h"
 #include "core/wire/image_reference.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/mount_traits.h"
@@ -239,9 +240,8 @@ static void add_file(struct exporter *e, const struct mount_spec *m)
     else
         f->blob = storage_blob_path(e->mem, e->p->session->data, m->content);
     if (f->blob && access(f->blob, R_OK) != 0) {
-        (void)kith_failed("this host lacks the files of %s: first run `kith move " BYTES_FMT
-                          " HOST`",
-                          e->name, BYTES_ARG(e->spec->name));
+        (void)kith_failed("this host lacks the files of %s: first run `kith move " BYTES_FMT " %s`",
+                          e->name, BYTES_ARG(e->spec->name), e->p->session->host);
         e->p->refusals++;
     }
     if (mount_is_writable_file(m) && !e->spec->disposable_files)
@@ -250,12 +250,36 @@ static void add_file(struct exporter *e, const struct mount_spec *m)
     add_item(e, m, "bind", join_subpath(e, f->path, m));
 }
 
+/* Returns a host that the service runs on or is bound to, if this host is not one of them. */
+static struct bytes find_other_host(const struct exporter *e)
+{
+    const struct stack_info *stack = e->p->stack;
+    struct bytes here = bytes_str(e->p->session->host);
+
+    for (const struct pair *r = e->spec->require; r < e->spec->require + e->spec->require_n; r++) {
+        if (bytes_equal_str(r->key, HOST_NAME_TAG) && !bytes_equal(r->value, here))
+            return r->value;
+    }
+    for (uint32_t i = 0; i < stack->services_n; i++) {
+        if (bytes_equal(stack->services[i].service, e->spec->name) &&
+            !path_placement_may_run_on(stack, e->spec->name, here))
+            return stack->services[i].hosts[0];
+    }
+    return (struct bytes){0};
+}
+
 /* A volume with driver_opts keeps its declaration. */
 static void keep_mount(struct exporter *e, const struct mount_spec *m, const json_t *declared)
 {
     json_t *written = find_written(e, m);
     const char *source = json_string_value(json_object_get(written, "source"));
+    struct bytes other = mount_is_host_data(m) ? find_other_host(e) : (struct bytes){0};
 
+    if (other.len)
+        refuse_export(e->p,
+                      "%s uses " BYTES_FMT " on " BYTES_FMT
+                      ", and Docker would use that path on %s: export there, or copy its files",
+                      e->name, BYTES_ARG(m->host), BYTES_ARG(other), e->p->session->host);
     if (written)
         json_array_append(e->mounts, written);
     else if (m->kind == MOUNT_KIND_HOST)
@@ -310,9 +334,8 @@ static void replace_image(struct exporter *e)
         *image = (struct exported_image){layout, name, e->p->images};
         e->p->images = image;
     } else if (image_reference_is_pushed(c->image) || image_reference_is_layout(c->image)) {
-        (void)kith_failed("this host lacks the image of %s: first run `kith move " BYTES_FMT
-                          " HOST`",
-                          e->name, BYTES_ARG(e->spec->name));
+        (void)kith_failed("this host lacks the image of %s: first run `kith move " BYTES_FMT " %s`",
+                          e->name, BYTES_ARG(e->spec->name), e->p->session->host);
         e->p->refusals++;
     }
     json_object_set_new(e->model, "image", make_literal(bytes_str(name)));
@@ -497,6 +520,7 @@ static int export_services(struct exported_project *p, const json_t *declared)
 int exported_project_plan(struct exported_project *p, const struct stack_info *stack)
 {
     p->c.mem = p->session->engine.mem;
+    p->stack = stack;
     if (load_source(p) != KITH_DONE)
         return KITH_FAILED;
     for (uint32_t i = 0; i < stack->services_n; i++) {

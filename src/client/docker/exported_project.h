@@ -44,6 +44,7 @@ struct exported_project {
     const char *directory; /* absolute */
     bool force;
 
+    const struct stack_info *stack;
     struct compose_context c;
     struct replay replay;
     struct compose_project project;
