@@ -1,5 +1,6 @@
 #include "client/docker/docker_engine.h"
 
+#include "formats/view/diagnostics.h"
 #include "lib/os/spawn.h"
 
 #include <errno.h>
@@ -38,6 +39,44 @@ static const char *explain_failure(struct docker_engine *e, const char *const *a
                        : arena_printf(e->mem, "`%s %s` has failed", argv[0], argv[1]);
 }
 
+/* Returns the text of a warning, or NULL for another line. Compose also prints its progress on stderr. */
+static const char *parse_warning(char *line)
+{
+    static const char plain[] = "WARNING: ", logged[] = "level=warning msg=";
+    char *text = strstr(line, logged), *end;
+
+    if (strncmp(line, plain, strlen(plain)) == 0)
+        return line + strlen(plain);
+    if (!text)
+        return NULL;
+    text += strlen(logged);
+    if (*text != '"')
+        return text;
+    end = text;
+    for (const char *c = text + 1; *c && *c != '"'; c++) {
+        bool is_escaped = *c == '\\' && c[1];
+
+        c += is_escaped;
+        *end++ = is_escaped && *c == 'n' ? ' ' : *c;
+    }
+    *end = 0;
+    return text;
+}
+
+static void show_warnings(struct docker_engine *e, const struct buf *errors)
+{
+    char *rest = trim_end(e->mem, errors), *line;
+
+    while ((line = strsep(&rest, "\n")) != NULL) {
+        const char *text = parse_warning(line), *warned = e->warned ? e->warned : "\n";
+
+        if (!text || strstr(warned, arena_printf(e->mem, "\n%s\n", text)))
+            continue;
+        kith_progress("warning: Docker: %s", text);
+        e->warned = arena_printf(e->mem, "%s%s\n", warned, text);
+    }
+}
+
 const char *docker_engine_run(struct docker_engine *e, kith_time timeout_us,
                               const char *const *argv, const char *const *more)
 {
@@ -61,6 +100,8 @@ const char *docker_engine_run(struct docker_engine *e, kith_time timeout_us,
 
     if (!printed)
         e->why = explain_failure(e, all, res, &errors);
+    else if (!timeout_us)
+        show_warnings(e, &errors);
     buf_deinit(&output);
     buf_deinit(&errors);
     return printed;

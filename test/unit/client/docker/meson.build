@@ -1,0 +1,1 @@
+unit_modules = ['docker_engine']
