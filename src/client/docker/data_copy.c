@@ -5,10 +5,12 @@
 #include "workload/storage/subprocess.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 struct pass {
     struct backup_job job;
@@ -22,10 +24,22 @@ static bool check_space(void *arg, uint64_t bytes)
     return backup_job_check_space(&p->job, p->directory, bytes, "the copy");
 }
 
-static bool copy_file(struct pass *p, const char *from, const char *to)
+static bool patch_file(const char *from, const char *to)
 {
-    struct subprocess rsync = {.argv = (const char *[]){"rsync", "-aAXS", "--numeric-ids",
-                                                        "--ignore-times", from, to, NULL}};
+    int fd = open(from, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    bool ok = fd >= 0 && local_copy_patch(fd, AT_FDCWD, to);
+
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}
+
+/* After a patch, rsync sets only the other attributes. */
+static bool copy_file(struct pass *p, const char *from, const char *to, bool live)
+{
+    const char *contents = !live && patch_file(from, to) ? "--size-only" : "--ignore-times";
+    struct subprocess rsync = {
+        .argv = (const char *[]){"rsync", "-aAXS", "--numeric-ids", contents, from, to, NULL}};
 
     return subprocess_run(&rsync, &p->job.mem) == 0 ||
            backup_job_fail(&p->job, "%s", subprocess_reason(&rsync, &p->job.mem));
@@ -37,13 +51,15 @@ static bool copy_directory(struct pass *p, struct data_copy *copy, bool live)
     struct local_copy_pass pass = {.job = &p->job,
                                    .live = live,
                                    .strict = !live,
-                                   .reflinks = true,
+                                   .reflinks = !copy->lacks_reflinks,
+                                   .patches = !live && copy->lacks_reflinks,
                                    .since_s = copy->since_s,
                                    .reserve = check_space,
                                    .arg = p};
 
     if (!local_copy_directory(&pass, copy->from, copy->to))
         return false;
+    copy->lacks_reflinks = !pass.reflinks;
     if (live && !pass.partial)
         copy->since_s = began_s;
     return true;
@@ -58,12 +74,13 @@ int data_copy_run(struct data_copy *copy, const char *from, const char *to, bool
     if (!realpath(from, real) || stat(real, &st) != 0)
         return kith_failed("cannot read %s: %s", from, strerror(errno));
     if (!copy->from || strcmp(copy->from, real) != 0 || strcmp(copy->to, to) != 0)
-        *copy = (struct data_copy){arena_str(mem, bytes_str(real)), to, /* since_s= */ 0};
+        *copy = (struct data_copy){.from = arena_str(mem, bytes_str(real)), .to = to};
     struct pass p = {
         .directory =
             S_ISDIR(st.st_mode) ? to : arena_printf(mem, "%.*s", (int)(strrchr(to, '/') - to), to)};
-    bool ok = (S_ISDIR(st.st_mode) ? copy_directory(&p, copy, live) : copy_file(&p, real, to)) &&
-              backup_job_sync(&p.job, p.directory);
+    bool ok =
+        (S_ISDIR(st.st_mode) ? copy_directory(&p, copy, live) : copy_file(&p, real, to, live)) &&
+        backup_job_sync(&p.job, p.directory);
     int status = ok ? KITH_DONE : kith_failed("%s: %s", from, buf_cstr(&p.job.why));
 
     buf_deinit(&p.job.why);

@@ -1,5 +1,6 @@
 #include "workload/storage/local_copy.h"
 
+#include "lib/base/mem.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
 #include "lib/os/procfs.h"
@@ -13,6 +14,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <linux/fs.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -23,7 +25,72 @@
 #define DEPTH_MAX 256
 #define DIRECTORY (O_RDONLY | O_DIRECTORY)
 
+#define PATCH_MIN_BYTES   (4 << 20) /* a smaller file is copied quickly enough */
+#define PATCH_READ_BYTES  (256 << 10)
+#define PATCH_BLOCK_BYTES 4096
+
 enum { RSYNC_PARTIAL = 23, RSYNC_VANISHED = 24 };
+
+/* ---- writing only the changed blocks ---- */
+
+/* A hole of the copy that is zero in the source stays a hole. */
+static bool write_differences(int from, int to, off_t size)
+{
+    uint8_t *wanted = mem_alloc(2 * PATCH_READ_BYTES), *found = wanted + PATCH_READ_BYTES;
+    bool ok = ftruncate(to, size) == 0;
+
+    for (off_t at = 0; ok && at < size; at += PATCH_READ_BYTES) {
+        size_t len = size - at < PATCH_READ_BYTES ? (size_t)(size - at) : PATCH_READ_BYTES;
+
+        ok = pread(from, wanted, len, at) == (ssize_t)len &&
+             pread(to, found, len, at) == (ssize_t)len;
+        for (size_t k = 0; ok && k < len; k += PATCH_BLOCK_BYTES) {
+            size_t n = len - k < PATCH_BLOCK_BYTES ? len - k : PATCH_BLOCK_BYTES;
+
+            ok = memcmp(wanted + k, found + k, n) == 0 ||
+                 pwrite(to, wanted + k, n, at + (off_t)k) == (ssize_t)n;
+        }
+    }
+    mem_free(wanted);
+    return ok;
+}
+
+static bool can_patch(int from, int to, struct stat *ret_source)
+{
+    char path[sizeof("/proc/self/fd/2147483647")];
+    struct stat copy;
+
+    if (fstat(from, ret_source) != 0 || fstat(to, &copy) != 0 || !S_ISREG(copy.st_mode) ||
+        copy.st_nlink != 1 || ret_source->st_nlink != 1 || copy.st_size < PATCH_MIN_BYTES)
+        return false;
+    snprintf(path, sizeof(path), "/proc/self/fd/%d", to);
+    return ret_source->st_blocks <= copy.st_blocks ||
+           disk_has_space(disk_measure(path),
+                          (uint64_t)(ret_source->st_blocks - copy.st_blocks) * 512);
+}
+
+bool local_copy_patch(int from, int directory, const char *name)
+{
+    struct stat st;
+    bool is_file = fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode);
+    int to = is_file ? openat(directory, name, O_RDWR | O_NOFOLLOW | O_CLOEXEC) : -1;
+    bool ok = to >= 0 && can_patch(from, to, &st) && write_differences(from, to, st.st_size) &&
+              futimens(to, (struct timespec[]){st.st_atim, st.st_mtim}) == 0;
+
+    if (to >= 0)
+        close(to);
+    return ok;
+}
+
+static bool patch_file(int source, int copy, const char *name)
+{
+    int from = beneath_open(source, name, O_RDONLY, BENEATH_NO_LINKS);
+    bool ok = from >= 0 && local_copy_patch(from, copy, name);
+
+    if (from >= 0)
+        close(from);
+    return ok;
+}
 
 /* ---- finding changed files ---- */
 
@@ -76,6 +143,9 @@ static bool scan_file(struct local_copy_pass *p, int source, int copy, const cha
 
     if (changed && p->live && !flush_file(source, name))
         return false;
+    if (changed && p->patches && copy >= 0 && st->st_size >= PATCH_MIN_BYTES &&
+        patch_file(source, copy, name))
+        return true;
     if (changed && !remove_stale_copy(copy, name))
         return false;
     if ((changed || copy < 0 || faccessat(copy, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0) &&

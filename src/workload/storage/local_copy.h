@@ -23,6 +23,7 @@ struct local_copy_pass {
     struct backup_job *job;
     bool live, strict;
     bool reflinks;               /* the copy shares the blocks of files; cleared once that fails */
+    bool patches;                /* use local_copy_patch(); not for a live pass */
     int64_t since_s;             /* files that have changed since then are copied */
     const char *const *excluded; /* as for tree_scan_is_excluded(), at most 4 */
     /* Called with the number of bytes about to be copied. To abort, it sets the job's error and returns false. */
@@ -36,5 +37,11 @@ struct local_copy_pass {
 /* Returns the `since_s` for later passes, if a live pass starts now and is not partial. */
 int64_t local_copy_stamp(void);
 bool local_copy_directory(struct local_copy_pass *p, const char *path, const char *copy);
+
+/* Gives the earlier copy `name` the contents and times of the regular file `from`, by writing only the blocks that
+ * differ. Neither may be in use. Returns false if it has to be copied whole: after an error, if it is small, or if one
+ * of them has hard links. It takes less than half the time of `rsync --inplace --no-whole-file`, which computes checksums
+ * of both files, and would write through hard links. */
+bool local_copy_patch(int from, int directory, const char *name);
 
 #endif

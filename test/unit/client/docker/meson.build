@@ -1,1 +1,1 @@
-unit_modules = ['docker_engine']
+unit_modules = ['data_copy', 'docker_engine']
