@@ -81,17 +81,16 @@ static void check_copied_data(struct docker_project *p, const struct docker_data
         bool is_shared = imports && sharing != SHARING_NONE && !is_member(p, c);
 
         if (is_shared && docker_project_moves(p) && c->is_running && sharing > SHARING_PARENT)
-            docker_project_refuse(p,
-                                  "%s shares %s, and would continue with the old data: stop it, or "
-                                  "give both projects a host path",
-                                  describe_container(p, c), name_data(p, d));
+            failed_checks_add(&p->refusals,
+                              "%s shares %s, and would continue with the old data: stop it, or "
+                              "give both projects a host path",
+                              describe_container(p, c), name_data(p, d));
         else if (!docker_project_moves(p) && c->is_running && sharing == SHARING_WRITES &&
                  (imports || !d->docker_volume))
-            docker_project_refuse(
-                p,
-                "%s is using %s: stop it first, so that the copy is consistent, or "
-                "use `kith import docker %s`",
-                describe_container(p, c), name_data(p, d), p->name);
+            failed_checks_add(&p->refusals,
+                              "%s is using %s: stop it first, so that the copy is consistent, or "
+                              "use `kith import docker %s`",
+                              describe_container(p, c), name_data(p, d), p->name);
         else if (is_shared)
             kith_progress("warning: %s also mounts %s, and will not see what changes in Kith",
                           describe_container(p, c), name_data(p, d));
@@ -113,17 +112,15 @@ static void check_host_path(struct docker_project *p, struct bytes path)
         bool is_rival = is_member(p, c) && sharing == SHARING_WRITES && !docker_project_moves(p);
 
         if (is_rival && c->is_running)
-            docker_project_refuse(
-                p,
-                "%s writes to %s, which would have two writers: stop it first, or "
-                "use `kith import docker %s`",
-                describe_container(p, c), d.path, p->name);
+            failed_checks_add(&p->refusals,
+                              "%s writes to %s, which would have two writers: stop it first, or "
+                              "use `kith import docker %s`",
+                              describe_container(p, c), d.path, p->name);
         else if (is_rival && returns_at_boot(c))
-            docker_project_refuse(
-                p,
-                "%s starts again at the next boot, and %s would have two writers: "
-                "run `docker update --restart=no %s`",
-                describe_container(p, c), d.path, c->name);
+            failed_checks_add(&p->refusals,
+                              "%s starts again at the next boot, and %s would have two writers: "
+                              "run `docker update --restart=no %s`",
+                              describe_container(p, c), d.path, c->name);
         else if (!is_member(p, c) && c->is_running && sharing > SHARING_PARENT)
             kith_progress("note: %s also mounts %s", describe_container(p, c), d.path);
     }
@@ -192,7 +189,7 @@ static bool has_unfilled_volume(const struct docker_project *p, const struct tra
 static int check_engine_has_project(const struct docker_project *p,
                                     const struct translated *services)
 {
-    bool found = p->refusals > 0;
+    bool found = p->refusals.count > 0;
 
     DOCKER_MEMBERS_FOREACH (c, p) {
         found = true;
@@ -242,10 +239,10 @@ static void check_variables(struct docker_project *p, const struct docker_contai
             buf_printf(&names, "%s%s", names.len ? ", " : "", variable->key);
     }
     if (names.len)
-        docker_project_refuse(p,
-                              "%s runs with other values of %s than its Compose files give: put "
-                              "them into .env, or run `docker compose up -d` first",
-                              c->name, buf_cstr(&names));
+        failed_checks_add(&p->refusals,
+                          "%s runs with other values of %s than its Compose files give: put "
+                          "them into .env, or run `docker compose up -d` first",
+                          c->name, buf_cstr(&names));
     buf_deinit(&names);
 }
 
@@ -258,12 +255,13 @@ static void check_services(struct docker_project *p, const struct translated *se
             tree_item(tree_get(tree_get(p->project->inactive, c->service), "profiles"), 0);
 
         if (c->is_running && profile)
-            docker_project_refuse(p, "%s runs, and would only be stopped: add --profile %s",
-                                  c->name, profile->text);
+            failed_checks_add(&p->refusals, "%s runs, and would only be stopped: add --profile %s",
+                              c->name, profile->text);
         else if (c->is_running && !tree_get(models, c->service))
-            docker_project_refuse(
-                p, "%s runs, and would only be stopped: the Compose files have no service %s",
-                c->name, c->service);
+            failed_checks_add(
+                &p->refusals,
+                "%s runs, and would only be stopped: the Compose files have no service %s", c->name,
+                c->service);
         else if (!tree_get(models, c->service))
             kith_progress("note: %s is not imported: its service is inactive, or no longer exists",
                           c->name);

@@ -48,8 +48,8 @@ static void check_same_image(struct docker_project *p, const struct translated *
             if (bytes_equal_str(spec->stack.service, c->service) &&
                 bytes_equal(spec->container.image, name) && c->is_running == chosen->is_running &&
                 strcmp(c->image_id, chosen->image_id) != 0)
-                docker_project_refuse(
-                    p,
+                failed_checks_add(
+                    &p->refusals,
                     "%s and %s have different images for " BYTES_FMT
                     ", and both would get that of %s: run `docker compose up -d` first",
                     chosen->name, c->name, BYTES_ARG(name), chosen->name);

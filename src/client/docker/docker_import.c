@@ -279,8 +279,9 @@ int docker_import_check(struct docker_import *i, const struct translated *servic
     for (uint32_t k = 0; k < services->count; k++)
         note_unheld_clients(i, &services->specs[k]);
     if (!disk_has_space(disk, bytes))
-        docker_project_refuse(
-            p, "the data and images need %s, and %s has %s beyond its reserve: free some space",
+        failed_checks_add(
+            &p->refusals,
+            "the data and images need %s, and %s has %s beyond its reserve: free some space",
             docker_mounts_print_size(bytes, p->engine.mem), i->session.data,
             docker_mounts_print_size(disk.usable, p->engine.mem));
     return docker_project_conclude(p);

@@ -153,12 +153,11 @@ static bool may_replace(struct docker_project *p, const struct volume_info *v)
     bool replaces = docker_project_moves(p) && !v->services_n;
 
     if (p->intent >= DOCKER_IMPORT_VOLUMES)
-        docker_project_refuse(
-            p,
-            "the cluster has the volume " BYTES_FMT
-            " already, and Docker's data may be newer: remove it with `kith volume "
-            "rm`, or all with `kith down --volumes`. --force %s",
-            BYTES_ARG(v->name), replaces ? "deletes it" : "keeps the cluster's");
+        failed_checks_add(&p->refusals,
+                          "the cluster has the volume " BYTES_FMT
+                          " already, and Docker's data may be newer: remove it with `kith volume "
+                          "rm`, or all with `kith down --volumes`. --force %s",
+                          BYTES_ARG(v->name), replaces ? "deletes it" : "keeps the cluster's");
     return replaces;
 }
 
@@ -181,10 +180,10 @@ static const char *add_data(struct planner *l, struct docker_data data)
     const struct volume_info *existing = docker_project_find_volume(p, data.volume);
 
     if (known && strcmp(known->path, data.path) != 0 && p->intent >= DOCKER_IMPORT_VOLUMES) {
-        docker_project_refuse(p,
-                              "both %s and %s would become the volume " BYTES_FMT
-                              ": run `docker compose up -d` first",
-                              known->path, data.path, BYTES_ARG(data.volume));
+        failed_checks_add(&p->refusals,
+                          "both %s and %s would become the volume " BYTES_FMT
+                          ": run `docker compose up -d` first",
+                          known->path, data.path, BYTES_ARG(data.volume));
         return "NOT imported";
     }
     if (!known && (is_decided(l, data.volume) || (existing && !may_replace(p, existing))))
@@ -215,10 +214,10 @@ static const char *add_docker_volume(struct planner *l, const struct mount_spec 
     }
     if (v.driver && (strcmp(v.driver, "local") != 0 || v.has_options)) {
         if (!is_decided(l, to->volume))
-            docker_project_refuse(p,
-                                  "Docker's volume %s has the driver %s%s, so it cannot be copied: "
-                                  "mount its storage with driver_opts, or use `kith volume import`",
-                                  name, v.driver, v.has_options ? " with options" : "");
+            failed_checks_add(&p->refusals,
+                              "Docker's volume %s has the driver %s%s, so it cannot be copied: "
+                              "mount its storage with driver_opts, or use `kith volume import`",
+                              name, v.driver, v.has_options ? " with options" : "");
         return leave_behind(l, to->volume);
     }
     return add_data(l, (struct docker_data){.volume = to->volume,
@@ -258,10 +257,10 @@ static const char *add_bind_mount(struct planner *l, const struct match *m)
                       m->from->source)))
         return add_path(l, m->to->volume, root);
     if (l->p->intent >= DOCKER_IMPORT_VOLUMES && l->p->survey.is_local)
-        docker_project_refuse(l->p,
-                              "%s mounts %s at %s, but the Compose file names another source: use "
-                              "the directory and the files that Docker's project has",
-                              m->container->name, m->from->source, m->from->target);
+        failed_checks_add(&l->p->refusals,
+                          "%s mounts %s at %s, but the Compose file names another source: use "
+                          "the directory and the files that Docker's project has",
+                          m->container->name, m->from->source, m->from->target);
     return "NOT imported";
 }
 
@@ -277,8 +276,8 @@ static const char *plan_unmatched(struct planner *l, const struct match *m, cons
     if (is_volume && is_cache(p, m->container->service))
         return "starts empty, as a cache may";
     if (p->intent >= DOCKER_IMPORT_VOLUMES && (is_volume || m->from->is_writable))
-        docker_project_refuse(p, "the data at %s of %s would be left behind, because %s",
-                              m->from->target, m->container->name, why);
+        failed_checks_add(&p->refusals, "the data at %s of %s would be left behind, because %s",
+                          m->from->target, m->container->name, why);
     return "NOT imported";
 }
 

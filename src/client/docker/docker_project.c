@@ -6,31 +6,13 @@
 #include "core/control/placement/path_placement.h"
 #include "lib/base/name_syntax.h"
 
-#include <stdarg.h>
 #include <string.h>
-
-void docker_project_refuse(struct docker_project *p, const char *format, ...)
-{
-    struct buf text = {0};
-    va_list args;
-
-    va_start(args, format);
-    buf_vprintf(&text, format, args);
-    va_end(args);
-    if (p->force || (p->dry_run && !docker_project_moves(p))) {
-        kith_progress("%s: %s", p->force ? "warning" : "note: a deploy is refused",
-                      buf_cstr(&text));
-    } else {
-        (void)kith_failed("%s", buf_cstr(&text));
-        p->refusals++;
-    }
-    buf_deinit(&text);
-}
 
 int docker_project_conclude(const struct docker_project *p)
 {
-    return p->refusals ? kith_failed("nothing was changed: correct that, or accept it with --force")
-                       : KITH_DONE;
+    return p->refusals.count
+               ? kith_failed("nothing was changed: correct that, or accept it with --force")
+               : KITH_DONE;
 }
 
 const struct docker_container *docker_project_find_container(const struct docker_project *p,
@@ -129,6 +111,9 @@ int docker_project_survey(struct docker_project *p, const struct compose_project
                           const struct translated *services)
 {
     p->project = project;
+    p->refusals.accepted = p->dry_run && !p->force && !docker_project_moves(p)
+                               ? "note: a deploy is refused"
+                               : failed_checks_label(p->force);
     p->name = p->name ? p->name : project->name;
     if (p->intent == DOCKER_IGNORED)
         return KITH_DONE;
@@ -177,16 +162,16 @@ static int pin_to_engine(struct docker_project *p, struct translated *services)
 
         if (!path_placement_applies(spec)) {
             if (spec->network.mode == NETWORK_MODE_HOST && !spec->every_host && !spec->require_n)
-                docker_project_refuse(
-                    p,
+                failed_checks_add(
+                    &p->refusals,
                     "%s uses the host's network, and may start on another host: add `deploy: "
                     "{placement: {constraints: [node.hostname == " BYTES_FMT "]}}`",
                     name, BYTES_ARG(host->name));
         } else if (is_pinned_elsewhere(spec, host->name)) {
-            docker_project_refuse(p,
-                                  "%s uses paths of " BYTES_FMT
-                                  ", but its placement constraint names another host",
-                                  name, BYTES_ARG(host->name));
+            failed_checks_add(&p->refusals,
+                              "%s uses paths of " BYTES_FMT
+                              ", but its placement constraint names another host",
+                              name, BYTES_ARG(host->name));
         } else if (compose_pin_to_host(spec, host->name, p->engine.mem)) {
             kith_progress("note: %s stays on " BYTES_FMT ", which has its host paths", name,
                           BYTES_ARG(host->name));

@@ -15,6 +15,7 @@
 #include "client/connection/connection.h"
 #include "client/docker/docker_survey.h"
 #include "formats/compose/deployment.h"
+#include "formats/view/failed_checks.h"
 
 #include <string.h>
 
@@ -56,7 +57,7 @@ struct docker_project {
     uint64_t image_bytes; /* of all those, unpacked */
     struct docker_data *data;
     struct docker_texts shipped_files; /* those that Docker mounts writable */
-    uint32_t refusals;
+    struct failed_checks refusals;     /* those that --force overrides */
 };
 
 #define DOCKER_MEMBERS_FOREACH(c, p)                                                               \
@@ -82,9 +83,6 @@ static inline bool docker_project_moves(const struct docker_project *p)
     return p->intent >= DOCKER_IMPORT;
 }
 
-/* Reports something that --force overrides. */
-void docker_project_refuse(struct docker_project *p, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
 /* Fails if anything was refused. The dry run of a deploy only notes refusals. */
 int docker_project_conclude(const struct docker_project *p);
 /* These return NULL if there is none. A container is the one that has started last, and running if any is. */

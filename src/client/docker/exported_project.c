@@ -17,7 +17,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -45,25 +44,6 @@ struct exporter {
     const json_t *written; /* its mounts in the Compose file */
     uint32_t files_n;
 };
-
-static void refuse_export(struct exported_project *p, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static void refuse_export(struct exported_project *p, const char *format, ...)
-{
-    struct buf text = {0};
-    va_list args;
-
-    va_start(args, format);
-    buf_vprintf(&text, format, args);
-    va_end(args);
-    if (p->force)
-        kith_progress("warning: %s", buf_cstr(&text));
-    else
-        (void)kith_failed("%s. --force accepts that", buf_cstr(&text));
-    p->refusals += !p->force;
-    buf_deinit(&text);
-}
 
 /* Compose substitutes variables in every value. */
 static json_t *make_literal(struct bytes text)
@@ -100,7 +80,7 @@ static struct bytes find_secret(const struct exporter *e, struct bytes name)
     }
     (void)kith_failed("%s: the stored source lacks one of its secrets: deploy the stack again",
                       e->name);
-    e->p->refusals++;
+    e->p->refusals.count++;
     return bytes_str("");
 }
 
@@ -220,10 +200,10 @@ static void add_slot_volume(struct exporter *e, const struct mount_spec *m)
         return;
     }
     if (!is_cache)
-        refuse_export(e->p,
-                      "%s: each replica has data of its own at " BYTES_FMT
-                      ", and Docker's would start empty",
-                      e->name, BYTES_ARG(m->target));
+        failed_checks_add(&e->p->refusals,
+                          "%s: each replica has data of its own at " BYTES_FMT
+                          ", and Docker's would start empty",
+                          e->name, BYTES_ARG(m->target));
     add_item(e, m, "volume", /* source= */ NULL);
 }
 
@@ -242,7 +222,7 @@ static void add_file(struct exporter *e, const struct mount_spec *m)
     if (f->blob && access(f->blob, R_OK) != 0) {
         (void)kith_failed("this host lacks the files of %s: first run `kith move " BYTES_FMT " %s`",
                           e->name, BYTES_ARG(e->spec->name), e->p->session->host);
-        e->p->refusals++;
+        e->p->refusals.count++;
     }
     if (mount_is_writable_file(m) && !e->spec->disposable_files)
         add_data(e, m)->path =
@@ -276,17 +256,18 @@ static void keep_mount(struct exporter *e, const struct mount_spec *m, const jso
     struct bytes other = mount_is_host_data(m) ? find_other_host(e) : (struct bytes){0};
 
     if (other.len)
-        refuse_export(e->p,
-                      "%s uses " BYTES_FMT " on " BYTES_FMT
-                      ", and Docker would use that path on %s: export there, or copy its files",
-                      e->name, BYTES_ARG(m->host), BYTES_ARG(other), e->p->session->host);
+        failed_checks_add(&e->p->refusals,
+                          "%s uses " BYTES_FMT " on " BYTES_FMT
+                          ", and Docker would use that path on %s: export there, or copy its files",
+                          e->name, BYTES_ARG(m->host), BYTES_ARG(other), e->p->session->host);
     if (written)
         json_array_append(e->mounts, written);
     else if (m->kind == MOUNT_KIND_HOST)
         add_item(e, m, "bind", arena_str(e->mem, m->host));
     else if (m->kind == MOUNT_KIND_DEVICE)
-        refuse_export(e->p, "%s would lack " BYTES_FMT ", which it gets by volumes_from", e->name,
-                      BYTES_ARG(m->target));
+        failed_checks_add(&e->p->refusals,
+                          "%s would lack " BYTES_FMT ", which it gets by volumes_from", e->name,
+                          BYTES_ARG(m->target));
     if (source && json_object_get(declared, source))
         json_object_set(ensure_object(e->p->model, "volumes"), source,
                         json_object_get(declared, source));
@@ -336,7 +317,7 @@ static void replace_image(struct exporter *e)
     } else if (image_reference_is_pushed(c->image) || image_reference_is_layout(c->image)) {
         (void)kith_failed("this host lacks the image of %s: first run `kith move " BYTES_FMT " %s`",
                           e->name, BYTES_ARG(e->spec->name), e->p->session->host);
-        e->p->refusals++;
+        e->p->refusals.count++;
     }
     json_object_set_new(e->model, "image", make_literal(bytes_str(name)));
 }
@@ -443,8 +424,9 @@ static const struct variable_list *reveal_variables(struct exported_project *p, 
         return NULL;
     for (uint32_t i = 0; i < stored->variables_n; i++) {
         if (stored->variables[i].pending)
-            refuse_export(p, "Docker would get a value of " BYTES_FMT " that was never released",
-                          BYTES_ARG(stored->variables[i].name));
+            failed_checks_add(&p->refusals,
+                              "Docker would get a value of " BYTES_FMT " that was never released",
+                              BYTES_ARG(stored->variables[i].name));
     }
     wire_copy(p->c.mem, &stack_secrets_struct, &p->secrets, secrets);
     struct variable_list *plain = arena_alloc(p->c.mem, sizeof(*plain));
@@ -473,8 +455,9 @@ static int load_source(struct exported_project *p)
     if (!release)
         return status;
     if (release->drift.len)
-        refuse_export(p, BYTES_FMT ", and Docker would get the settings of the release",
-                      BYTES_ARG(release->drift));
+        failed_checks_add(&p->refusals,
+                          BYTES_FMT ", and Docker would get the settings of the release",
+                          BYTES_ARG(release->drift));
     if (replay_open(&p->replay, &p->c, release))
         (void)replay_load(&p->replay, s->stack, variables, &p->project, &p->services, &options);
     return local_project_report(&p->c, "nothing was exported");
@@ -521,13 +504,17 @@ int exported_project_plan(struct exported_project *p, const struct stack_info *s
 {
     p->c.mem = p->session->engine.mem;
     p->stack = stack;
+    p->refusals = (struct failed_checks){.accepted = failed_checks_label(p->force),
+                                         .hint = ". --force accepts that"};
     if (load_source(p) != KITH_DONE)
         return KITH_FAILED;
     for (uint32_t i = 0; i < stack->services_n; i++) {
         if (!tree_get(tree_get(p->project.model, "services"),
                       arena_str(p->c.mem, stack->services[i].name)))
-            refuse_export(p, BYTES_FMT " is not part of the last deploy, and would only be removed",
-                          BYTES_ARG(stack->services[i].name));
+            failed_checks_add(&p->refusals,
+                              BYTES_FMT
+                              " is not part of the last deploy, and would only be removed",
+                              BYTES_ARG(stack->services[i].name));
     }
     p->model = compose_model_json(&p->project, p->c.mem);
     json_t *declared = json_incref(json_object_get(p->model, "volumes"));
@@ -539,7 +526,7 @@ int exported_project_plan(struct exported_project *p, const struct stack_info *s
     int status = export_services(p, declared);
 
     json_decref(declared);
-    return status == KITH_DONE && p->refusals ? kith_failed("nothing was exported") : status;
+    return status == KITH_DONE && p->refusals.count ? kith_failed("nothing was exported") : status;
 }
 
 void exported_project_deinit(struct exported_project *p)

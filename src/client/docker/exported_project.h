@@ -17,6 +17,7 @@
 #include "client/docker/docker_session.h"
 #include "client/docker/docker_survey.h"
 #include "formats/compose/replay.h"
+#include "formats/view/failed_checks.h"
 
 #define EXPORTED_COMPOSE_FILE "compose.yaml"
 
@@ -54,7 +55,7 @@ struct exported_project {
     struct exported_data *data;
     struct exported_image *images;
     struct exported_file *files;
-    uint32_t refusals;
+    struct failed_checks refusals;
 };
 
 /* Refuses what cannot be exported, and warns of what Docker will not do. It changes nothing. */

@@ -180,7 +180,8 @@ static bool run_round(struct provision *p, struct search *all, uint32_t n, uint3
     bool ok = port_check_run(hosts, n, &p->mem, &why);
 
     if (!ok)
-        steps_refuse(p, "%sThe ports between the hosts could not be tested", buf_cstr(&why));
+        failed_checks_add(&p->refusals, "%sThe ports between the hosts could not be tested",
+                          buf_cstr(&why));
     for (uint32_t i = 0; ok && i < n; i++) {
         if (is_searching(p, &all[i], round))
             record_result(p, &all[i], all, n, &hosts[i]);
@@ -296,8 +297,8 @@ bool address_plan_review(struct provision *p)
     }
     bool ok =
         !problems.len ||
-        steps_refuse(
-            p,
+        failed_checks_add(
+            &p->refusals,
             "%sOpen TCP %d, %d, %d and %d and UDP %d between the hosts, also in the provider's firewall, or choose "
             "other addresses with --bind or --advertise. Two hosts behind different NATs need a VPN",
             buf_cstr(&problems), PORT_MESH_TLS, PORT_BASE, PORT_BROADCAST, PORT_CLIENT,

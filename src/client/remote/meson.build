@@ -6,7 +6,7 @@ remote_steps_script = custom_target(
     command: [find_program('/usr/bin/python3'), files('../../../scripts/embed.py'), 'remote_steps_script', '@INPUT@'],
     capture: true,
 )
-kith_remote_deps = [kith_os_dep, kith_base_dep, jansson]
+kith_remote_deps = [kith_os_dep, kith_base_dep, kith_view_dep, jansson]
 kith_remote = static_library(
     'kith_remote',
     files(

@@ -201,8 +201,9 @@ static bool may_restart(struct provision *p, const struct provision_host *h, con
         const struct host_member *m = &h->state.members[i];
 
         if (strcmp(m->state, "alive") != 0 && strcmp(m->state, "left") != 0)
-            return steps_refuse(
-                p, "%s is not %s while member %s is %s. Bring that back, or run `kith forget %s`",
+            return failed_checks_add(
+                &p->refusals,
+                "%s is not %s while member %s is %s. Bring that back, or run `kith forget %s`",
                 h->name, change, m->name, m->state, m->name);
     }
     return true;
@@ -527,6 +528,9 @@ static bool update_members_and_network(struct provision *p)
 
 bool provision_run(struct provision *p)
 {
+    p->refusals = (struct failed_checks){.accepted = failed_checks_label(p->force),
+                                         .hint = " (--force skips this check)",
+                                         .deferred = &p->errors};
     bool ok = add_context(p) && make_scratch(p) && remote_preflight(p) && install_new(p) &&
               update_members_and_network(p) && join_new(p);
 

@@ -20,6 +20,7 @@
 #include "client/remote/host_settings.h"
 #include "client/remote/port_check.h"
 #include "client/remote/ssh.h"
+#include "formats/view/failed_checks.h"
 
 enum provision_action {
     PROVISION_UNCHANGED,
@@ -74,9 +75,10 @@ struct provision {
 
     struct provision_host hosts[CONTEXTS_HOSTS_MAX];
     uint32_t hosts_n;
-    kith_time apt_us;   /* wall time in which apt ran on any host */
-    struct buf errors;  /* lines */
-    struct buf surveys; /* of the disks, for a restore: client/admin/restore_homes.h */
+    kith_time apt_us;              /* wall time in which apt ran on any host */
+    struct buf errors;             /* lines */
+    struct failed_checks refusals; /* add to `errors` */
+    struct buf surveys;            /* of the disks, for a restore: client/admin/restore_homes.h */
     const char *scratch;
     struct arena mem;
 };

@@ -63,7 +63,7 @@ bool remote_firewall_review(struct provision *p)
     if (text.len)
         buf_str(&text, "Or repeat this command with --open-firewall, which runs them");
     if (stops)
-        steps_refuse(p, "%s", buf_cstr(&text));
+        failed_checks_add(&p->refusals, "%s", buf_cstr(&text));
     else if (text.len)
         steps_progress(p, "warning: %s", buf_cstr(&text));
     buf_deinit(&text);

@@ -114,14 +114,15 @@ static void check_clocks(struct provision *p)
         llabs(fastest->clock_ahead_us) > llabs(slowest->clock_ahead_us) ? fastest : slowest;
 
     if (skew_us - fastest->clock_error_us - slowest->clock_error_us > CLOCK_LIMIT_US)
-        steps_refuse(
-            p,
+        failed_checks_add(
+            &p->refusals,
             "the clock of %s is %.0f s ahead of the clock of %s. Synchronize %s: apt install systemd-timesyncd",
             fastest->name, (double)skew_us / KITH_SEC, slowest->name, wrong->name);
     else if (llabs(wrong->clock_ahead_us) - wrong->clock_error_us > OWN_CLOCK_LIMIT_US)
-        steps_refuse(p,
-                     "the clocks of this machine and of %s differ by %.0f s. Correct the wrong one",
-                     wrong->name, (double)llabs(wrong->clock_ahead_us) / KITH_SEC);
+        failed_checks_add(
+            &p->refusals,
+            "the clocks of this machine and of %s differ by %.0f s. Correct the wrong one",
+            wrong->name, (double)llabs(wrong->clock_ahead_us) / KITH_SEC);
 }
 
 static void check_membership(struct provision *p, const struct provision_host *h)
@@ -153,8 +154,8 @@ static void check_clone(struct provision *p, const struct provision_host *h)
     FOR_HOSTS (o, p) {
         if (h->is_named && h->state.lost_address && !o->state.lost_address &&
             str_equal(o->state.advertise, h->state.advertise))
-            steps_refuse(
-                p,
+            failed_checks_add(
+                &p->refusals,
                 "%s looks like a clone of %s, whose address it is set up for. To add it as a new host, run there first: `apt purge kith`",
                 h->name, o->name);
     }
@@ -248,8 +249,8 @@ static void choose_package(struct provision *p, struct provision_host *h)
         steps_progress(p, "%s keeps Kith %s: there is no package for %s here", h->name, version,
                        architecture);
     if (strverscmp(version, newest) < 0)
-        steps_refuse(
-            p,
+        failed_checks_add(
+            &p->refusals,
             "%s would get Kith %s, but %s is already in use. Pass a newer package with --package",
             h->name, version, newest);
     if (d && !(str_equal(d->build, h->state.build) && str_equal(d->version, h->state.version)))

@@ -23,22 +23,6 @@ bool steps_fail(struct provision *p, const char *format, ...)
     return false;
 }
 
-bool steps_refuse(struct provision *p, const char *format, ...)
-{
-    struct buf text = {0};
-    va_list args;
-
-    va_start(args, format);
-    buf_vprintf(&text, format, args);
-    va_end(args);
-    if (p->force)
-        steps_progress(p, "warning: %s", buf_cstr(&text));
-    else
-        steps_fail(p, "%s (--force skips this check)", buf_cstr(&text));
-    buf_deinit(&text);
-    return p->force;
-}
-
 void steps_progress(struct provision *p, const char *format, ...)
 {
     struct buf text = {0};

@@ -8,9 +8,6 @@
 
 /* Adds a line to the errors, and returns false. */
 bool steps_fail(struct provision *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Like steps_fail(), for a check that --force overrides. With --force it prints a warning and returns true. */
-bool steps_refuse(struct provision *p, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
 void steps_progress(struct provision *p, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -11,6 +11,7 @@ kith_view = static_library(
         'chart.c',
         'column.c',
         'diagnostics.c',
+        'failed_checks.c',
         'flag_fields.c',
         'flag_outcome.c',
         'graph_fields.c',
