@@ -89,11 +89,13 @@ class Watchers:
             world.failing.pop(key, None)
 
     def visit_without_password(self) -> None:
-        """In every release that has the staff's route, either the ingress or the application asks for a password."""
+        """In every release that has the staff's route, either the ingress or the application asks for a password.
+
+        Without that route, another site may take the name. Only the shop has this page."""
         for server in self.world.servers:
             connection = http.client.HTTPConnection(server.address, timeout=VISIT_TIMEOUT_S)
             with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
-                connection.request("GET", "/", headers={"Host": f"staff.{DOMAIN}"})
+                connection.request("GET", "/staff", headers={"Host": f"staff.{DOMAIN}"})
                 if connection.getresponse().status == 200:
                     self.violate_once(("staff", self.world.converged), "exposure", "staff", f"{server.name} serves it without a password")
 
