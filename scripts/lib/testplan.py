@@ -73,6 +73,7 @@ FURTHER_BUILDS = {
     "cluster/long_operator.py": ("build/images",),
     "cluster/long_packages.py": ("build/packages",),
     "cluster/stacks/long_applications.py": ("build/images",),
+    "cluster/stacks/long_docker_ssh.py": ("build/packages",),
 }
 NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_release_seeds", "sim/long_sync_seeds",
                 "sim/long_volume_seeds"}

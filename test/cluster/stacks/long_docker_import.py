@@ -31,7 +31,7 @@ def describe_files(site):
 
 def describe_docker_data(site):
     mounts = json.loads(site.host.docker("inspect", "--format={{json .Mounts}}", site.name + "-web-1"))
-    return {m["Source"]: describe_tree(site.host.folder / m["Source"]) for m in mounts if m["Destination"][1:] in COPIED}
+    return {m["Source"]: describe_tree(site.host.directory / m["Source"]) for m in mounts if m["Destination"][1:] in COPIED}
 
 
 def restart_policy(site):
@@ -77,11 +77,13 @@ def round_trip(host):
     host.kith("env", "set", "-p", "wiki", "PASSWORD=s3$cret")
     with Visitor(site.write) as visitor:
         expect("Docker's data", describe_docker_data(site), left)
-        has(host.kith("export", "docker", "wiki"), "now runs in Docker")
+        printed = host.kith("export", "docker", "wiki")
+        has(printed, "now runs in Docker")
+        expect_not_in("the output", "warning: Docker:", printed)
         expect("containers", (host.running_in_docker("wiki"), host.running_in_kith("wiki")), (["wiki-web-1"], []))
     expect_same()
     expect("a single file", site.inside("cat", "/state.json").split(), ["written", "again"])
-    original = json.loads(site.compose("config", "--format=json", path=host.folder / "wiki-docker/original"))
+    original = json.loads(site.compose("config", "--format=json", path=host.directory / "wiki-docker/original"))
     expect("the variable in .env", original["services"]["web"]["environment"]["PASSWORD"], "s3$$cret")
     has(host.kith("import", "docker", "wiki", status=1), "the cluster has the volume wiki_anon")
     with Visitor(site.write) as visitor:
@@ -106,7 +108,7 @@ def failure_returns_to_docker(host):
     """A service that fails under Kith, or never listens there, gets no client and no job, and Docker continues."""
     job = {"image": "fails:latest", "command": ["sh", "-c", "test -z $$KITH_INSTANCE || touch /absolute/job"],
            "x-kith": {"job": {"every": "1s"}},
-           "volumes": [str(host.folder / "fails-absolute") + ":/absolute"]}
+           "volumes": [str(host.directory / "fails-absolute") + ":/absolute"]}
     late = "test -z $$KITH_INSTANCE || touch /tmp/sick; "
     site = Site(host, "fails", {"command": ["sh", "-c", late + SERVE],
                                 "healthcheck": {"test": "test ! -f /tmp/sick", "interval": "1s", "retries": 3}}, services={"job": job}).up()
@@ -187,7 +189,7 @@ def cancelled(host):
             return b"stored" in connection.makefile("rb").read()
         return False
 
-    gate = host.folder / "gate"
+    gate = host.directory / "gate"
     gate.mkdir()
     slow = {"image": "undone:latest", "volumes": ["%s:/gate:ro" % gate], "depends_on": ["web"],
             "healthcheck": {"test": "test -f /gate/open", "interval": "200ms", "start_period": "5m"}}
@@ -211,7 +213,7 @@ def cancelled(host):
         has(host.kith("export", "cancel", "undone"), "stays in Kith")
     site.expect_writes(visitor)
     wait("the ingress", through_ingress, 30)
-    expect("the directory of the export", (host.folder / "undone-docker").exists(), False)
+    expect("the directory of the export", (host.directory / "undone-docker").exists(), False)
     site.remove()
 
 
@@ -220,7 +222,7 @@ def bad_input(host):
     host.docker("volume", "create", "--opt=type=tmpfs", "--opt=device=tmpfs", "driven")
     site = Site(host, "bad", {"volumes": ["driven:/driven"]}, volumes={"driven": {"external": True}}).up()
     started = host.docker("inspect", "--format={{.State.StartedAt}}", "bad-web-1")
-    has(host.kith("import", "docker", "bad", status=1, DOCKER_HOST="unix://%s/absent" % host.folder), "Docker does not respond")
+    has(host.kith("import", "docker", "bad", status=1, DOCKER_HOST="unix://%s/absent" % host.directory), "Docker does not respond")
     has(host.kith("import", "docker", "absent", status=1), "no container of the project absent", "bad")
     host.docker("run", "--detach", "--name=neighbour", "--network=bad_default", "--volume=bad_named:/shared", "bad:latest")
     (site.path / ".env").write_text("PASSWORD=other\n")
@@ -235,7 +237,7 @@ def bad_input(host):
 
     site = Site(host, "large").up()
     fill_tree(site.path / "data/files", 8)
-    data = host.folder / "h1/data"
+    data = host.directory / "h1/data"
     data.mkdir(exist_ok=True)
     in_host = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=4m none "$0" && exec "$@"', str(data)]
     done = subprocess.run([*in_host, host.cluster.program("kith"), "import", "docker", "large"], env=host.env,
@@ -258,7 +260,7 @@ def import_volumes(host):
     site.compose("stop")
     has(site.kith("deploy", "--import-volumes", status=1), "starts again at the next boot")
     host.docker("update", "--restart=no", "plain-web-1")
-    has(site.kith("deploy", "--import-volumes", status=1, DOCKER_HOST="unix://%s/absent" % host.folder), "Docker does not respond")
+    has(site.kith("deploy", "--import-volumes", status=1, DOCKER_HOST="unix://%s/absent" % host.directory), "Docker does not respond")
     site.kith("deploy", "--import-volumes")
     expect("owners, modes and times", describe_files(site), files)
     expect("the image and the rows", site.inside("cat", "/version", *("/%s/writes" % mount for mount in MOUNTS)).split(),
@@ -286,7 +288,7 @@ def through_ssh(host):
     ssh.write_text('#!/bin/sh\n[ "$1" != -G ] || exit 0\nfor command; do :; done\n'
                    'KITH_ADDR=%s DOCKER_HOST=%s exec sh -c "$command"\n' % (host.peer.socket, host.env["DOCKER_HOST"]))
     ssh.chmod(0o755)
-    laptop = {"KITH_ADDR": "ssh://root@server", "DOCKER_HOST": "unix://%s/absent" % host.folder}
+    laptop = {"KITH_ADDR": "ssh://root@server", "DOCKER_HOST": "unix://%s/absent" % host.directory}
     site = Site(host, "far", {"x-kith": {"data": {"snapshots": 1}}}).up()
     with Visitor(site.write) as visitor:
         has(host.kith("import", "docker", "far", **laptop), "running on ssh://root@server", "now runs in Kith")
@@ -294,7 +296,7 @@ def through_ssh(host):
         host.kith("volume", "snapshot", "far_named")
         host.kith("export", "docker", "far", "it's $far", **laptop)
     site.expect_writes(visitor)
-    expect("the directory", (host.folder / "it's $far/compose.yaml").exists(), True)
+    expect("the directory", (host.directory / "it's $far/compose.yaml").exists(), True)
     site.remove()
 
 

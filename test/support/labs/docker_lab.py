@@ -34,7 +34,13 @@ for mount in %s; do echo "$QUERY_STRING" >>/$mount/writes || exit; done
 printf 'Content-Type: text/plain\\n\\nstored'
 """ % " ".join(MOUNTS)
 SERVE = "trap 'exit 0' TERM; httpd -f -p 80 -h /srv & wait"
+IMAGE_SETTINGS = ("--change=EXPOSE 80", "--change=ENV PATH=/bin", "--change=CMD " + json.dumps(["sh", "-c", SERVE]))  # for `docker import`
 DATABASE_PORT = 13306
+
+
+def make_layer(files: dict[str, str]) -> bytes:
+    """Busybox with a page that stores numbers."""
+    return images.layer({"srv": None, "srv/cgi-bin": None, "srv/cgi-bin/write": WRITE, "tmp": None, **files})
 
 
 class DockerHost(contextlib.ExitStack):
@@ -45,14 +51,14 @@ class DockerHost(contextlib.ExitStack):
         self.cluster = NetworkedCluster(1)
         provide_haproxy(self.cluster.folder)
         self.peer = self.cluster.peers[0]
-        self.folder = pathlib.Path(self.cluster.folder)
+        self.directory = pathlib.Path(self.cluster.folder)
         self.ports = itertools.count(8080)
         try:
             self.engine = DockerEngine(self.cluster.folder, self.cluster.host(self.peer))
         except Failed as e:
             raise Skipped("no Docker: %s" % e) from e
-        self.programs = self.folder / "bin"  # comes first in the PATH of kith
-        self.env = {**self.engine.env, "KITH_DIR": self.cluster.operator, "KITH_ADDR": self.peer.socket, "HOME": str(self.folder),
+        self.programs = self.directory / "bin"  # comes first in the PATH of kith
+        self.env = {**self.engine.env, "KITH_DIR": self.cluster.operator, "KITH_ADDR": self.peer.socket, "HOME": str(self.directory),
                     "PATH": "%s:%s" % (self.programs, self.engine.env["PATH"])}
 
     def __enter__(self) -> "DockerHost":
@@ -64,7 +70,7 @@ class DockerHost(contextlib.ExitStack):
             self.cluster.start().wait_alive(60)
             self.push(stack.pop_all())
         if self.layout:
-            archive = self.folder / "mariadb.tar"
+            archive = self.directory / "mariadb.tar"
             self.engine.run("skopeo", "copy", "oci:%s:mariadb" % self.layout, "docker-archive:%s:mariadb:11" % archive)
             self.docker("load", "--input", str(archive))
             archive.unlink()
@@ -74,15 +80,14 @@ class DockerHost(contextlib.ExitStack):
         return self.engine.run("docker", *words)
 
     def import_image(self, tag: str, version: str) -> None:
-        """Busybox with a VOLUME, a page that stores numbers, and the file /version."""
-        archive = self.folder / "image.tar"
-        archive.write_bytes(images.layer({"srv": None, "srv/cgi-bin": None, "srv/cgi-bin/write": WRITE, "tmp": None, "version": version}))
-        self.docker("import", "--change=VOLUME /anonymous", "--change=EXPOSE 80", "--change=ENV PATH=/bin",
-                    "--change=CMD " + json.dumps(["sh", "-c", SERVE]), str(archive), tag)
+        """It has a VOLUME, and the file /version."""
+        archive = self.directory / "image.tar"
+        archive.write_bytes(make_layer({"version": version}))
+        self.docker("import", "--change=VOLUME /anonymous", *IMAGE_SETTINGS, str(archive), tag)
 
     def start_kith(self, *words: str, cwd: pathlib.Path | None = None, **variables: str) -> "subprocess.Popen[str]":
         """In a process group of its own, with its errors in its output."""
-        return subprocess.Popen([self.cluster.program("kith"), *words], cwd=cwd or self.folder, env={**self.env, **variables}, text=True,
+        return subprocess.Popen([self.cluster.program("kith"), *words], cwd=cwd or self.directory, env={**self.env, **variables}, text=True,
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
 
     def kith(self, *words: str, status: int = 0, cwd: pathlib.Path | None = None, **variables: str) -> str:
@@ -145,7 +150,7 @@ class Site:
 
     def __init__(self, host: DockerHost, name: str, web: dict[str, Any] | None = None, **more: Any) -> None:
         self.host, self.name, self.port = host, name, next(host.ports)
-        self.path, self.absolute = host.folder / name, host.folder / (name + "-absolute")
+        self.path, self.absolute = host.directory / name, host.directory / (name + "-absolute")
         self.path.mkdir()
         self.absolute.mkdir()
         (self.path / "data").mkdir()

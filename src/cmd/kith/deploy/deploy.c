@@ -489,7 +489,7 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
                                                            .command = request.id,
                                                            .services = awaited,
                                                            .count = request.specs_n});
-    if (status == KITH_DONE && d->import)
+    if ((status == KITH_DONE || status == KITH_BROKEN_PIPE) && d->import) /* ssh may be gone */
         status = docker_import_commit(d->import, &d->services);
     if (status != KITH_DONE)
         return status;
