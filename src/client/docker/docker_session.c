@@ -327,8 +327,8 @@ int docker_session_locate_volume(struct docker_session *s, struct bytes name, co
         return status ? status : kith_failed("there is no volume " BYTES_FMT, BYTES_ARG(name));
     if (!ulid_equal(&v->home, &s->node))
         return kith_failed("the volume " BYTES_FMT " is on " BYTES_FMT
-                           ": bring it to this host with `kith volume move`",
-                           BYTES_ARG(name), BYTES_ARG(v->host));
+                           ": bring it here with `kith volume move " BYTES_FMT " %s`",
+                           BYTES_ARG(name), BYTES_ARG(v->host), BYTES_ARG(name), s->host);
     const char *path = storage_volume_path(mem, s->data, &v->id, (struct bytes){0});
 
     if (lineage_check(path, &v->id) != DATA_FAULT_NONE ||

@@ -230,22 +230,22 @@ static void add_file(struct exporter *e, const struct mount_spec *m)
     add_item(e, m, "bind", join_subpath(e, f->path, m));
 }
 
-/* Returns a host that the service runs on or is bound to, if this host is not one of them. */
+/* Returns a host that the service runs on, or else is bound to. It is empty if this host is one of them. */
 static struct bytes find_other_host(const struct exporter *e)
 {
     const struct stack_info *stack = e->p->stack;
-    struct bytes here = bytes_str(e->p->session->host);
+    struct bytes here = bytes_str(e->p->session->host), none = {0};
 
+    for (const struct stack_service *s = stack->services; s < stack->services + stack->services_n;
+         s++) {
+        if (bytes_equal(s->service, e->spec->name) && s->hosts_n)
+            return path_placement_may_run_on(stack, s->service, here) ? none : s->hosts[0];
+    }
     for (const struct pair *r = e->spec->require; r < e->spec->require + e->spec->require_n; r++) {
         if (bytes_equal_str(r->key, HOST_NAME_TAG) && !bytes_equal(r->value, here))
             return r->value;
     }
-    for (uint32_t i = 0; i < stack->services_n; i++) {
-        if (bytes_equal(stack->services[i].service, e->spec->name) &&
-            !path_placement_may_run_on(stack, e->spec->name, here))
-            return stack->services[i].hosts[0];
-    }
-    return (struct bytes){0};
+    return none;
 }
 
 /* A volume with driver_opts keeps its declaration. */
@@ -552,8 +552,9 @@ static int locate_slot(struct exported_project *p, const struct service_spec *sp
             continue;
         if (!ulid_equal(&d->node, &p->session->node))
             return kith_failed("the data of " BYTES_FMT " are on " BYTES_FMT
-                               ": bring them to this host with `kith move`",
-                               BYTES_ARG(spec->name), BYTES_ARG(d->node_name));
+                               ": bring them here with `kith move " BYTES_FMT " %s`",
+                               BYTES_ARG(spec->name), BYTES_ARG(d->node_name),
+                               BYTES_ARG(spec->name), p->session->host);
     }
     if (all)
         *ret = arena_printf(p->c.mem, "%s/data/" BYTES_FMT "/" VOLUME_DIRECTORY_SLOT,
