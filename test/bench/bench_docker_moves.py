@@ -1,6 +1,7 @@
 """The downtime of `kith import docker` and `kith export docker`, beside that of `docker compose restart`.
 
-The project is MariaDB and a web server with the four kinds of mount. A client writes to both throughout."""
+The project is MariaDB and a web server with the four kinds of mount. A client writes to both throughout. A fifth of the
+data are in the table that it writes to, so that a large file changes until the switch."""
 import argparse
 import functools
 
@@ -10,23 +11,41 @@ from docker_lab import DockerHost, Site, Visitor, describe_tree, fill_tree, mari
 
 MEGABYTES = 1024
 ROUNDS = 3
+TABLE_SHARE = 5  # the table has a fifth of the data
+ROW_BYTES = 4000  # four rows fill a page of InnoDB
 EXTRA_DOWNTIME_MAX_S = 5
 
 
 def write_both(site: Site, number: int) -> bool:
-    return query_mariadb(site.host, "INSERT INTO writes VALUES (%d)" % number) and site.write(number)
+    return query_mariadb(site.host, "INSERT INTO writes (n) VALUES (%d)" % number) and site.write(number)
+
+
+def run_statement(site: Site, statement: str) -> str:
+    return site.inside("mariadb", "--user=wiki", "--skip-column-names", "--execute=" + statement, "wiki", service="db")
+
+
+def fill_table(site: Site, megabytes: int) -> None:
+    """The rows have negative numbers. A restart flushes them, so that the first measured one does not pay for that."""
+    rows = megabytes * 256 + 1
+    run_statement(site, "INSERT INTO writes SELECT CAST(seq AS SIGNED) - %d, REPEAT(MD5(seq), %d) FROM seq_1_to_%d"
+                  % (rows + 1, ROW_BYTES // 32, rows))
+    site.compose("restart", "--timeout=120", "db")
+    wait("MariaDB", lambda: query_mariadb(site.host, "DO 1"), 180)
+    size = int(site.inside("stat", "--format=%s", "/var/lib/mysql/wiki/writes.ibd", service="db"))
+    expect("the table's %d bytes reach %d MB" % (size, megabytes), size >= megabytes << 20, True)
 
 
 def count_lost_rows(site: Site, visitor: Visitor) -> int:
-    rows = site.inside("mariadb", "--user=wiki", "--skip-column-names", "--execute=SELECT n FROM writes", "wiki", service="db")
+    rows = run_statement(site, "SELECT n FROM writes WHERE n > 0")
     return len(set(visitor.acknowledged) - set(map(int, rows.split())))
 
 
 def measure_round(host: DockerHost, name: str, megabytes: int) -> dict[str, float]:
     """The longest time between two acknowledged writes during each command. It fails if a write or a file is lost."""
     site = Site(host, name, {"depends_on": ["db"]}, services={"db": mariadb_service()}).up()
-    wait("MariaDB", lambda: query_mariadb(host, "CREATE TABLE IF NOT EXISTS writes (n INT PRIMARY KEY)"), 180)
-    fill_tree(site.root() / "named/files", megabytes)
+    wait("MariaDB", lambda: query_mariadb(host, "CREATE TABLE IF NOT EXISTS writes (n INT PRIMARY KEY, filler BLOB)"), 180)
+    fill_table(site, megabytes // TABLE_SHARE)
+    fill_tree(site.root() / "named/files", megabytes - megabytes // TABLE_SHARE)
     files = describe_tree(site.root() / "named/files")
     host.import_image(name + ":latest", "2")
     commands = {"restart": functools.partial(site.compose, "restart"),
