@@ -38,6 +38,7 @@ from play import Player, Setup  # noqa: E402
 from proxied import debian_haproxy  # noqa: E402
 from sequences import RELEASES, Coverage, Sequence  # noqa: E402
 from servers import CLOCK_LIBRARY, remove_cgroups  # noqa: E402
+from steps import builds, docker_moves  # noqa: E402
 from steps.planted import CONTROLS  # noqa: E402
 from violations import Violation, known_as, known_faults  # noqa: E402
 
@@ -71,6 +72,17 @@ def find_release(version: str) -> str:
     return build
 
 
+def fetch_programs(sequence: Sequence, directory: Path) -> None:
+    """For the steps that a sequence can do without. Each finds its programs in the directory, or is not applicable."""
+    for fetch, steps in ((docker_moves.fetch_engine, ("import-docker", "interrupted-import", "export-docker")),
+                         (builds.fetch_builder, ("host-build",))):
+        try:
+            if any(map(sequence.has, steps)):
+                fetch(directory)
+        except Skipped as reason:
+            print(f"skipped: {', '.join(steps)}: {reason}", flush=True)
+
+
 class Runner:
     def __init__(self, build: str, output: Path) -> None:
         isolate_mounts()
@@ -96,6 +108,7 @@ class Runner:
             shutil.copy(debian_haproxy(), directory)
             if sequence.has("wrong-clock"):
                 sh("cc", "-shared", "-fPIC", "-o", str(directory / CLOCK_LIBRARY), str(ROOT / "test/cluster/false_clock.c"))
+            fetch_programs(sequence, directory)
             if sequence.has("enable-firewall"):
                 ufw.unpack(directory / "ufw")
             path = f"{directory}:/usr/sbin:/usr/bin:/sbin:/bin"

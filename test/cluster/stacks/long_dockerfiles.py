@@ -17,17 +17,16 @@ import threading
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, path) for path in ("../../support/labs", "../../../scripts/lib")]
 import images  # noqa: E402
-from building import Workstation  # noqa: E402
+from building import SYSTEM, Workstation, builder_layer  # noqa: E402
 from cluster import Skipped, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from dockerfile_cases import COMMON, DOWNLOAD, VARIANTS, Case  # noqa: E402
 from drivers.docker_engine import COMPOSE_VERSION, DockerEngine, unpack_docker  # noqa: E402
-from fetch import fetched, from_conda  # noqa: E402
+from fetch import from_conda  # noqa: E402
 from networked import NetworkedCluster, inside  # noqa: E402
 
 REGISTRY, SERVER = "127.0.0.1:5000", "127.0.0.1:8000"
 BASE, WITH_VOLUME, BUILDER = (REGISTRY + name for name in ("/base:1", "/with-volume:1", "/builder:1"))
 REFUSED = {"COPY --chmod=symbolic": "a symbolic mode in --chmod", "secret env": "a secret with env=", "RUN --network": "RUN --network=none"}
-SYSTEM = {"etc/passwd": "root:x:0:0::/root:/bin/sh\n", "tmp": None}
 NEWEST = "COPY --link a.txt /\n"  # no Debian up to 13 can build this
 
 
@@ -40,17 +39,6 @@ class Download(http.server.BaseHTTPRequestHandler):
         self.send_header("Content-Length", str(len(DOWNLOAD)))
         self.end_headers()
         self.wfile.write(DOWNLOAD)
-
-
-def builder_layer():
-    """buildah needs netavark even in a chroot."""
-    programs = {"usr/bin/buildah": from_conda("buildah", "1.43"),
-                "usr/libexec/podman/netavark": fetched(["netavark"], "usr/lib/podman/netavark")}
-    seccomp = os.path.dirname(from_conda("libseccomp", "2.6", "scmp_sys_resolver"))  # Debian 12's is too old for it
-    listed = subprocess.check_output(["ldd", *programs.values()], text=True, env={**os.environ, "LD_LIBRARY_PATH": seccomp + "/../lib"})
-    libraries, loader = re.findall(r"(\S+) => (/\S+)", listed), re.findall(r"^\s(/\S+) \(", listed, re.M)[0]
-    paths = {**programs, **{"usr/lib/" + name: path for name, path in libraries if "/" not in name}, loader[1:]: loader}
-    return images.layer({**SYSTEM, **{name: pathlib.Path(path).read_bytes() for name, path in paths.items()}}, links=False)
 
 
 def publish_images(cluster, registry, builder):

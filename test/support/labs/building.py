@@ -2,13 +2,28 @@
 import contextlib
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import threading
 
+import images
 from cluster import Cluster, Peer, expect
+from fetch import fetched, from_conda
 
 DAEMON_PORT = 5484
+SYSTEM: dict[str, str | bytes | None] = {"etc/passwd": "root:x:0:0::/root:/bin/sh\n", "tmp": None}
+
+
+def builder_layer() -> bytes:
+    """The files of a builder image, with conda-forge's buildah. That needs netavark even in a chroot."""
+    programs = {"usr/bin/buildah": from_conda("buildah", "1.43"),
+                "usr/libexec/podman/netavark": fetched(["netavark"], "usr/lib/podman/netavark")}
+    seccomp = os.path.dirname(from_conda("libseccomp", "2.6", "scmp_sys_resolver"))  # Debian 12's is too old for it
+    listed = subprocess.check_output(["ldd", *programs.values()], text=True, env={**os.environ, "LD_LIBRARY_PATH": seccomp + "/../lib"})
+    libraries, loader = re.findall(r"(\S+) => (/\S+)", listed), re.findall(r"^\s(/\S+) \(", listed, re.M)[0]
+    paths = {**programs, **{"usr/lib/" + name: path for name, path in libraries if "/" not in name}, loader[1:]: loader}
+    return images.layer({**SYSTEM, **{name: pathlib.Path(path).read_bytes() for name, path in paths.items()}}, links=False)
 
 
 class Workstation:

@@ -27,11 +27,14 @@ class DockerEngine:
                     "DOCKER_HOST": "unix://%s/docker.sock" % self.folder}
         self.process: subprocess.Popen[bytes]
 
+    def enter_place(self) -> list[str]:
+        return ["nsenter", "--net=" + self.place]
+
     def __enter__(self) -> "DockerEngine":
         os.makedirs(self.folder, exist_ok=True)  # it can be entered again, as after a reboot
         script = 'mount -t tmpfs none /run && echo {} >/run/daemon.json && exec "$0" --config-file /run/daemon.json "$@"'
         with open(self.folder + ".log", "ab") as log:
-            self.process = subprocess.Popen(["nsenter", "--net=" + self.place, "unshare", "--mount", "sh", "-c", script, self.daemon,
+            self.process = subprocess.Popen([*self.enter_place(), "unshare", "--mount", "sh", "-c", script, self.daemon,
                                              "--data-root", self.folder + "/data", "-H", self.env["DOCKER_HOST"]],
                                             env=self.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         try:
