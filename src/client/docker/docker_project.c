@@ -149,6 +149,16 @@ static bool is_pinned_elsewhere(const struct service_spec *spec, struct bytes ho
     return false;
 }
 
+/* An imported volume holds its service on this host. */
+static bool may_leave_host(const struct docker_project *p, const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        if (docker_project_fills(p, &spec->container.mounts[k]))
+            return false;
+    }
+    return !spec->every_host && !spec->require_n;
+}
+
 /* A deploy guesses the host of a path from its contents. An import knows it, also if the path is still empty. */
 static int pin_to_engine(struct docker_project *p, struct translated *services)
 {
@@ -161,7 +171,7 @@ static int pin_to_engine(struct docker_project *p, struct translated *services)
         const char *name = arena_str(p->engine.mem, spec->stack.service);
 
         if (!path_placement_applies(spec)) {
-            if (spec->network.mode == NETWORK_MODE_HOST && !spec->every_host && !spec->require_n)
+            if (spec->network.mode == NETWORK_MODE_HOST && may_leave_host(p, spec))
                 failed_checks_add(
                     &p->refusals,
                     "%s uses the host's network, and may start on another host: add `deploy: "

@@ -215,13 +215,30 @@ def run_wiki(world: World, name: str, where: str, copies: bool = False) -> Itera
         wiki.remove()
 
 
-@step("lifecycle", ("db", "other", "db rehearse", "other copies"), quiet=True)
+def import_misplaced(wiki: Wiki) -> None:
+    """Services that would leave the server's path or its network are named, and nothing changes."""
+    file = wiki.project / "compose.yaml"
+    original = file.read_text()
+    model = json.loads(original)
+    model["services"]["files"]["deploy"] = model["services"]["front"]["deploy"]
+    model["services"]["agent"] = {"image": f"{STACK}:latest", "network_mode": "host"}
+    file.write_text(json.dumps(model))
+    outcome = wiki.kith("import docker", STACK, may_fail=True)
+    reasons = (f"files uses paths of {wiki.server.name}", "agent uses the host's network, and may start", "nothing was changed")
+    demand(wiki.world, "no-effect", "import", outcome.output * (outcome.ok or not all(reason in outcome.output for reason in reasons)))
+    file.write_text(original)
+    wiki.demand_side("refusal", in_docker=True)
+
+
+@step("lifecycle", ("db", "other", "db rehearse", "other copies", "other misplaced"), quiet=True)
 def import_docker(world: World, where: str, option: str = "") -> None:
     """The data stay on the engine's server, the project serves through all servers, and its next deploy changes nothing."""
     with run_wiki(world, "import-docker", where, copies=option == "copies") as wiki:
         if option == "rehearse":
             wiki.kith("import docker", STACK, "--rehearse")
             wiki.demand_side("rehearsal", in_docker=True)
+        elif option == "misplaced":
+            import_misplaced(wiki)
         wiki.import_project()
         if option == "copies":
             wiki.await_copies()
