@@ -78,12 +78,9 @@ static void read_sticky_option(struct traefik *t, const struct tree *backend,
 
 static bool is_sticky(struct traefik *t, const struct tree *backend, const struct tree *service)
 {
-    bool is_single = tree_int(service, "deploy.replicas", tree_int(service, "scale", 1)) <= 1 &&
-                     !tree_is(service, "deploy.mode", "global") &&
-                     !tree_find(service, "x-kith.scale");
     const struct tree *own = tree_find(service, "x-kith.sticky");
 
-    return !is_single && (!own || own->kind == TREE_MAP) &&
+    return (!own || own->kind == TREE_MAP) &&
            traefik_read_bool(t, tree_get(backend, "loadbalancer.sticky"), true) &&
            traefik_read_bool(t, tree_get(backend, "loadbalancer.sticky.cookie"), true);
 }

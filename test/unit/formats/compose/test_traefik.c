@@ -220,6 +220,14 @@ static void replicas_get_a_sticky_cookie(void **state)
     assert_int_equal(sticky->max_age_ms, 60000);
 }
 
+/* `kith scale` adds replicas without a deploy. */
+static void one_replica_gets_a_sticky_cookie_too(void **state)
+{
+    (void)state;
+    translate(STACK SITE "    - traefik.http.services.a.loadbalancer.sticky.cookie.name=pin\n");
+    assert_true(result.specs->mesh.sticky.enabled);
+}
+
 static void ignored_files_are_not_read(void **state)
 {
     (void)state;
@@ -305,6 +313,7 @@ int main(void)
         cmocka_unit_test(an_unseen_entry_point_may_redirect),
         cmocka_unit_test(patterns_become_wildcards),
         cmocka_unit_test(replicas_get_a_sticky_cookie),
+        cmocka_unit_test(one_replica_gets_a_sticky_cookie_too),
         cmocka_unit_test(ignored_files_are_not_read),
         cmocka_unit_test(what_may_protect_a_route_is_never_dropped),
     };
