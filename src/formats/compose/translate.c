@@ -413,11 +413,16 @@ static void note_volumes_without_standby(struct translation *t, const struct tre
         if (is_copied[service_i] || tree_find(service, "x-kith.data.copies"))
             continue;
         t->service = service;
+        t->spec = &t->result->specs[service_i];
+        const char *obstacle = translate_find_obstacle_to_copies(t);
+        const char *text =
+            arena_printf(t->mem, "cannot fail over: it runs on the host of its volume%s%s",
+                         obstacle ? ", and can have no standby because " : "; ",
+                         obstacle ? obstacle : "`x-kith: {data: {copies: 1}}` adds a standby");
+
         for (uint32_t i = 0; i < container->mounts_n; i++) {
             if (container->mounts[i].kind == MOUNT_KIND_VOLUME)
-                translation_note_item(t, container->mounts[i].volume,
-                                      "cannot fail over: it runs on the host of its volume; "
-                                      "`x-kith: {data: {copies: 1}}` adds a standby");
+                translation_note_item(t, container->mounts[i].volume, text);
         }
     }
 }

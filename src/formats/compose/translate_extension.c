@@ -193,8 +193,7 @@ static bool runs_to_completion(const struct translation *t)
     return t->spec->job.kind != JOB_KIND_NONE || tree_find(t->service, "x-kith.job");
 }
 
-/* Returns why the daemon would refuse copies for the service, or NULL. */
-static const char *find_obstacle_to_copies(const struct translation *t)
+const char *translate_find_obstacle_to_copies(const struct translation *t)
 {
     bool has_replicas =
         t->spec->count > 1 || t->spec->every_host || tree_find(t->service, "x-kith.scale");
@@ -244,7 +243,7 @@ void translate_inherit_defaults(struct translation *t)
     inherit_together(t);
     if ((!backup && !data) || (own && own->kind != TREE_MAP) || tree_is(own, "data", "cache"))
         return;
-    const char *obstacle = find_obstacle_to_copies(t);
+    const char *obstacle = translate_find_obstacle_to_copies(t);
 
     if (!has_data_to_protect(t))
         return;

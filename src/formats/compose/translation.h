@@ -66,6 +66,8 @@ void translate_mounts(struct translation *t);
 void translate_keep_host(struct translation *t);
 /* Adds the defaults of the top-level x-kith to t->service, if it has data. Its mounts must already be translated. */
 void translate_inherit_defaults(struct translation *t);
+/* Returns why the daemon would refuse copies for the service, or NULL. */
+const char *translate_find_obstacle_to_copies(const struct translation *t);
 /* Checks the top-level x-kith, after all services. */
 void translate_check_defaults(struct translation *t);
 /* x-kith. Must run after the other keys. */

@@ -730,6 +730,19 @@ static void a_standby_covers_every_user_of_the_volume(void **state)
     assert_note("a (app_z): cannot fail over");
 }
 
+static void no_standby_is_advised_that_would_be_refused(void **state)
+{
+    const struct tree *note;
+
+    (void)state;
+    plain("x-kith: {data: {copies: 1}}\n"
+          "services: {a: {image: a, volumes: ['x:/x', '/srv/audit:/audit']}}\n"
+          "volumes: {x: }\n");
+    assert_note("a (app_x): cannot fail over");
+    TREE_EACH (note, result.notes)
+        assert_null(strstr(note->key, "adds a standby"));
+}
+
 static void other_clusters_are_linked(void **state)
 {
     (void)state;
@@ -758,6 +771,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_standby_covers_every_user_of_the_volume),
+        cmocka_unit_test(no_standby_is_advised_that_would_be_refused),
         cmocka_unit_test(other_clusters_are_linked),
         cmocka_unit_test(passwords_are_only_in_the_bundle),
         cmocka_unit_test(services_share_the_line_of_a_note),
