@@ -5,6 +5,7 @@
 #include "formats/view/rfc3339.h"
 #include "workload/runtime/beneath.h"
 #include "workload/storage/restoring.h"
+#include "workload/storage/sparse_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -147,6 +148,10 @@ static bool download_path(struct lookup *l, const char *draft)
 {
     struct backup_job *job = l->job;
     const struct backup_file *below = (const void *)l->below.data;
+    struct holes_plan holes;
+
+    if (!restoring_plan_holes(&holes, &l->restic, l->snapshot))
+        return false;
     const char *argv[] = {"restore",
                           "--no-lock",
                           "--quiet",
@@ -155,14 +160,20 @@ static bool download_path(struct lookup *l, const char *draft)
                           draft,
                           make_include_flag(l->path, &job->mem),
                           l->snapshot->id,
+                          holes.flag,
                           NULL};
     uint64_t bytes = l->found.bytes;
 
     for (size_t k = 0; k < l->below.len / sizeof(*below); k++)
         bytes += below[k].bytes;
-    return backup_job_check_space(job, draft, bytes, "the files") &&
-           restic_run(&l->restic, &(struct subprocess){.argv = argv}) &&
-           backup_job_sync(job, draft);
+    if (holes.flag && bytes > holes.needed_bytes)
+        bytes = holes.needed_bytes;
+    if (!backup_job_check_space(job, draft, bytes, "the files") ||
+        !restic_run(&l->restic, &(struct subprocess){.argv = argv}))
+        return false;
+    if (holes.must_dig)
+        sparse_files_dig_holes(draft);
+    return backup_job_sync(job, draft);
 }
 
 /* Returns the directory that holds `path`, or -1 with errno. */

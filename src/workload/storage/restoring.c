@@ -194,25 +194,37 @@ static bool can_restore_holes(struct restic *r)
     return restic_run(r, &help) && strstr(arena_str(&r->job->mem, help.output), "--sparse");
 }
 
-static bool restore_files(struct restic *r, const struct restic_snapshot *s,
-                          const struct restore_paths *paths)
+bool restoring_plan_holes(struct holes_plan *ret, struct restic *r, const struct restic_snapshot *s)
 {
     uint64_t length, allocated = backup_history_allocated_bytes(s);
 
     if (!measure_snapshot(r, s, &length))
         return false;
     bool may_have_holes = allocated < length, keeps_holes = may_have_holes && can_restore_holes(r);
-    const char *argv[] = {"restore",  "--no-lock",     "--quiet", "--verify",
-                          "--target", paths->download, s->id,     keeps_holes ? "--sparse" : NULL,
-                          NULL};
 
-    if (!reserve_space(r->job, paths, keeps_holes && allocated ? allocated : length))
-        return allocated && may_have_holes && !keeps_holes &&
+    *ret = (struct holes_plan){.flag = keeps_holes ? "--sparse" : NULL,
+                               .must_dig = may_have_holes && !keeps_holes,
+                               .needed_bytes = keeps_holes && allocated ? allocated : length};
+    return true;
+}
+
+static bool restore_files(struct restic *r, const struct restic_snapshot *s,
+                          const struct restore_paths *paths)
+{
+    struct holes_plan holes;
+
+    if (!restoring_plan_holes(&holes, r, s))
+        return false;
+    const char *argv[] = {"restore",       "--no-lock", "--quiet",  "--verify", "--target",
+                          paths->download, s->id,       holes.flag, NULL};
+
+    if (!reserve_space(r->job, paths, holes.needed_bytes))
+        return holes.must_dig && backup_history_allocated_bytes(s) &&
                backup_job_fail(r->job, "%s. Its sparse files need less with restic 0.15 or later",
                                buf_cstr(&r->job->why));
     if (!restic_run(r, &(struct subprocess){.argv = argv}))
         return false;
-    if (may_have_holes && !keeps_holes)
+    if (holes.must_dig)
         sparse_files_dig_holes(paths->download);
     return true;
 }

@@ -12,6 +12,16 @@ bool restoring_replace(struct backup_job *job);
 /* Opens the repository, and returns the snapshot that the order selects, or NULL. */
 const struct restic_snapshot *restoring_choose(struct restic *ret, struct backup_job *job);
 
+/* How the sparse files of a snapshot keep their holes. */
+struct holes_plan {
+    const char *flag;      /* for `restic restore`, or NULL */
+    bool must_dig;         /* with sparse_files_dig_holes(), after the download */
+    uint64_t needed_bytes; /* to download the whole snapshot */
+};
+
+bool restoring_plan_holes(struct holes_plan *ret, struct restic *r,
+                          const struct restic_snapshot *s);
+
 /* Appends a snapshot_list. */
 bool restoring_list(struct backup_job *job, struct buf *out);
 /* Reads the newest backup of the secrets, if there is one, into job->result. */

@@ -91,13 +91,22 @@ def files_are_listed_and_restored(lab):
     lab.refusal("`..`", "backups", "restore-file", "shop-web", "/files/b", "--as", "/files/../b")
 
 
+def a_sparse_file_keeps_its_holes(lab):
+    """It is restored under another name, with its content."""
+    inside(lab, "echo end | busybox dd of=/files/sparse bs=1M seek=64")
+    lab.kith("backups", "run", "shop-web")
+    lab.kith("backups", "restore-file", "shop-web", "/files/sparse", "--as", "/files/restored")
+    blocks = int(inside(lab, "busybox cmp /files/sparse /files/restored && stat -c %b /files/restored"))
+    expect("%d blocks are at most 8 MiB" % blocks, blocks * 512 <= 8 << 20, True)
+
+
 def main():
     images.need()
     with Cluster(2) as cluster:
         lab = Backups(cluster)
         cluster.start().wait_alive(60)
         deploy(lab)
-        steps = (volumes_are_exported, an_export_is_of_one_instant, files_are_listed_and_restored)
+        steps = (volumes_are_exported, an_export_is_of_one_instant, files_are_listed_and_restored, a_sparse_file_keeps_its_holes)
         return story(*(functools.partial(step, lab) for step in steps), independent=True)
 
 
