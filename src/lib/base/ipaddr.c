@@ -118,6 +118,26 @@ bool ipaddr_is_range(struct bytes text)
            (!slash || ascii_read_number(bytes_of(slash + 1, text.len - len - 1), max_bits, &bits));
 }
 
+bool ipaddr_range_contains(struct bytes range, struct bytes address)
+{
+    if (!ipaddr_is_range(range))
+        return false;
+    const uint8_t *slash = memchr(range.data, '/', range.len);
+    size_t len = slash ? (size_t)(slash - range.data) : range.len;
+    uint8_t base[V6_BYTES] = {0}, other[V6_BYTES] = {0};
+    unsigned max_bits = parse_address(base, bytes_of(range.data, len));
+    uint64_t bits = max_bits;
+
+    if (parse_address(other, address) != max_bits ||
+        (slash && !ascii_read_number(bytes_of(slash + 1, range.len - len - 1), max_bits, &bits)))
+        return false;
+    for (unsigned i = 0; i < V6_BYTES * 8 - max_bits + bits; i++) {
+        if ((base[i / 8] ^ other[i / 8]) & (0x80 >> i % 8))
+            return false;
+    }
+    return true;
+}
+
 bool ipaddr_is_plain_range(struct bytes text)
 {
     if (!ipaddr_is_range(text))

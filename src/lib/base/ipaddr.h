@@ -38,4 +38,7 @@ bool ipaddr_is_range(struct bytes text);
  * an IPv6 address is neither IPv4-mapped nor written with dots. */
 bool ipaddr_is_plain_range(struct bytes text);
 
+/* False if either is not valid, or if they are of different families. */
+bool ipaddr_range_contains(struct bytes range, struct bytes address);
+
 #endif

@@ -157,6 +157,8 @@ def a_balancer_names_its_client(lab):
     lab.site("office", {"host": "office.example", "allow_from": [lab.ca.address], "redirect": False})
     lab.site("vpn", {"host": "vpn.example", "allow_from": [balancer.addr, "192.0.2.7"]})
     expect_in("a bad range", "not an IP address", host.kith("ingress", "set", "--proxy-protocol", "lb.example", check=False).stderr)
+    for text, warns in ((host.addr.rpartition(".")[0] + ".0/24", True), ("198.51.100.0/24,2001:db8::/32", False)):
+        expect("a warning of " + text, "contains the host" in host.kith("ingress", "set", "--proxy-protocol", text), warns)
     host.kith("ingress", "set", "--proxy-protocol", balancer.addr)
     config = write(lab, "balancer.cfg", BALANCER.format(own=balancer.addr, host=host.addr))
     with inside("/run/netns/" + lab.hosts.name(2)), Foreign(lab, "balancer", [str(lab.programs / "haproxy"), "-db", "-f", config], False):

@@ -179,6 +179,24 @@ static const char *merge_settings(struct ingress_settings *s, const struct put_i
     return why;
 }
 
+/* This is no error, because a host may run the load balancer. */
+static void warn_of_listed_host(struct buf *out, const struct members *members,
+                                const struct put_ingress *request)
+{
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        for (uint32_t i = 0; m->row && !m->forgotten && i < request->proxy_protocol_n; i++) {
+            if (!ipaddr_range_contains(request->proxy_protocol[i], m->row->host))
+                continue;
+            buf_printf(
+                out,
+                "; warning: " BYTES_FMT " contains the host " BYTES_FMT
+                ", whose connections to the ingress now fail without a PROXY header: list only the load balancers",
+                BYTES_ARG(request->proxy_protocol[i]), BYTES_ARG(m->row->name));
+            return;
+        }
+    }
+}
+
 static void finish_change(struct control *control, struct turn *t, const struct incoming *in,
                           const struct put_ingress *request, struct arena *mem)
 {
@@ -191,6 +209,7 @@ static void finish_change(struct control *control, struct turn *t, const struct 
                (unsigned)info.selected_n, members_alive_count(c->catalog.members));
     if (request->hosts_n || request->http_port)
         floating_update_all(control, t, in, &info, &text);
+    warn_of_listed_host(&text, c->catalog.members, request);
     done_encode(&out, &(struct done){.text = wire_text_clip(buf_bytes(&text), DONE_TEXT_MAX)});
     buf_deinit(&text);
     if (request->ack.kind != ACK_KIND_LOCAL)
