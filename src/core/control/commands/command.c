@@ -3,6 +3,7 @@
 #include "core/control/catalog/data_upgrade.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_data.h"
+#include "core/control/catalog/tags.h"
 #include "core/control/catalog/transition.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/desired_state.h"
@@ -290,6 +291,49 @@ static void warn_of_protocols(struct cmd_txn *cmd, const struct apply *request)
     }
 }
 
+/* Returns a host that runs the service although `spec` excludes it, or NULL. */
+static const struct member *find_excluded_host(const struct catalog *c,
+                                               const struct service_spec *spec)
+{
+    const struct service *s = catalog_find_current(c, spec->name);
+    struct placement *p;
+
+    if (!s || s->is_job || !spec->require_n || spec->every_host)
+        return NULL;
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+    {
+        const struct member *m = members_get(c->members, &p->row.node);
+        const struct instance *i = catalog_placed_instance(c, p);
+
+        if (m && m->row && i && instance_is_running(c, i) && !placement_is_moving(p) &&
+            service_wants_slot(c, s, &p->slot) && !tags_allow_service(m, spec))
+            return m;
+    }
+    return NULL;
+}
+
+/* Constraints apply only when a slot is placed, so a release can succeed without meeting them. */
+static void warn_of_constraints(struct cmd_txn *cmd, const struct apply *request)
+{
+    for (uint32_t k = 0, warnings = 0; k < request->specs_n && warnings < WARNINGS_MAX; k++) {
+        const struct service_spec *spec = &request->specs[k];
+        const struct member *m = find_excluded_host(&cmd->control->context.catalog, spec);
+
+        if (!m)
+            continue;
+        const struct volume *v = volumes_find_pinning(&cmd->control->context.catalog, spec);
+
+        buf_printf(
+            &cmd->text,
+            "; warning: " BYTES_FMT " runs on " BYTES_FMT
+            ", which its placement constraints exclude. They move no running instance: use `kith %smove " BYTES_FMT
+            "`",
+            BYTES_ARG(spec->name), BYTES_ARG(m->row->name), v ? "volume " : "",
+            BYTES_ARG(v ? v->name : spec->name));
+        warnings++;
+    }
+}
+
 static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
@@ -311,6 +355,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         warn_of_omitted_data(cmd, request);
         warn_of_references(cmd, request);
         warn_of_protocols(cmd, request);
+        warn_of_constraints(cmd, &d.request);
         warn_of_old_host(cmd, request);
         if (!request->deployment ||
             cmd->meta.rollback_target.len) /* a deploy has that in its plan */
