@@ -74,6 +74,7 @@ FURTHER_BUILDS = {
     "cluster/long_packages.py": ("build/packages",),
     "cluster/stacks/long_applications.py": ("build/images",),
     "cluster/stacks/long_docker_ssh.py": ("build/packages",),
+    "cluster/stacks/long_server_builds.py": ("build/packages",),
 }
 NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_release_seeds", "sim/long_sync_seeds",
                 "sim/long_volume_seeds"}

@@ -134,6 +134,21 @@ static const char *storage_conf_path(const struct build_sandbox *s)
     return arena_printf(s->mem, "%s/storage.conf", s->directory);
 }
 
+/* A buildah without CNI, such as Debian 13's, looks for netavark whenever it opens a container, although it never runs
+ * it for a chroot. Debian only recommends that program, so a placeholder stands in. Returns false with errno. */
+static bool replace_network_backend(const struct build_sandbox *s)
+{
+    const char *conf = arena_printf(s->mem, "%s/containers.conf", s->directory);
+    const char *text =
+        arena_printf(s->mem, "[engine]\nhelper_binaries_dir = ['%s']\n", s->directory);
+
+    errno = -file_write(arena_printf(s->mem, "%s/netavark", s->directory),
+                        bytes_str("#!/bin/sh\nexit 1\n"), 0700);
+    if (!errno)
+        errno = -file_write(conf, bytes_str(text), 0600);
+    return !errno && setenv("CONTAINERS_CONF_OVERRIDE", conf, /* overwrite= */ 0) == 0;
+}
+
 /* If the whole host runs out of memory, the kernel then kills the build before any service. */
 static void lower_priority(void)
 {
@@ -280,7 +295,7 @@ bool build_sandbox_enter(struct build_sandbox *s, int *ret_status)
 {
     sigset_t before;
 
-    if (!create_directory(s)) {
+    if (!create_directory(s) || !replace_network_backend(s)) {
         *ret_status = kith_failed("cannot create a directory in %s: %s", s->base, strerror(errno));
         return false;
     }

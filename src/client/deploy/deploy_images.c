@@ -1,6 +1,7 @@
 #include "client/deploy/deploy_images.h"
 
 #include "client/deploy/builder_image.h"
+#include "client/deploy/project_client.h"
 #include "core/wire/image_reference.h"
 #include "formats/compose/deployment.h"
 #include "workload/image/image_recipe.h"
@@ -19,6 +20,7 @@ struct built_image {
 struct builders {
     struct image_builder own, from_image;
     bool has_tried_image, has_image;
+    bool has_host; /* a build on this host can replace `own` */
 };
 
 struct lookup {
@@ -45,9 +47,21 @@ static void use_image(struct deploy_images *d, const struct lookup *l,
     }
 }
 
-static void assume_last_build(struct deploy_images *d, const struct lookup *l,
-                              const struct compose_build *build)
+/* Returns NULL unless the stack runs an image of that name, as after an import from Docker. */
+static const struct image_metadata *find_deployed(const struct stack_list *found, const char *name)
 {
+    for (uint32_t i = 0; found->stacks_n && i < found->stacks->images_n; i++) {
+        if (bytes_equal_str(found->stacks->images[i].reference, name))
+            return &found->stacks->images[i];
+    }
+    return NULL;
+}
+
+static void assume_last_build(struct deploy_images *d, const struct lookup *l,
+                              const struct stack_list *found, const struct compose_build *build)
+{
+    const struct image_metadata *deployed = find_deployed(found, build->image);
+    struct image_metadata facts = {0};
     struct bytes reference = reference_of(l, build, &d->work.mem);
     uint32_t i = 0;
 
@@ -55,9 +69,26 @@ static void assume_last_build(struct deploy_images *d, const struct lookup *l,
         i++;
     kith_progress("note: %s: a dry run builds nothing, so the plan %s", build->service,
                   i < l->request.names_n ? "has the image of the last build"
+                  : deployed             ? "has the settings of the deployed image"
                                          : "lacks the settings of its image");
-    if (i == l->request.names_n)
-        use_image(d, l, build, (struct image_metadata){.digest = bytes_str(COMPOSE_UNBUILT)});
+    if (i < l->request.names_n)
+        return;
+    if (deployed)
+        wire_copy(&d->work.mem, &image_metadata_struct, &facts, deployed);
+    facts.digest = bytes_str(COMPOSE_UNBUILT);
+    use_image(d, l, build, facts);
+}
+
+static int assume_last_builds(struct connection *conn, struct deploy_images *d,
+                              const struct lookup *l, const struct compose_build *builds)
+{
+    int status;
+    const struct stack_list *found = connection_request(
+        conn, WIRE_GET_STACKS, &(struct get_stacks){l->request.stack}, WIRE_STACK_LIST, &status);
+
+    for (const struct compose_build *b = builds; found && b; b = b->next)
+        assume_last_build(d, l, found, b);
+    return status;
 }
 
 static struct built_image *append_image(struct deploy_images *d)
@@ -97,6 +128,13 @@ static bool open_builder_image(struct deploy_images *d, struct builders *all)
     if (all->has_tried_image)
         return all->has_image;
     all->has_tried_image = true;
+    if (d->dry_run) {
+        kith_progress("note: a deploy needs the builder image %s, which a dry run does not pull",
+                      image);
+        all->from_image = all->own;
+        all->from_image.version = IMAGE_GAPS_NEWEST;
+        return all->has_image = true;
+    }
     all->has_image = builder_image_open(&all->from_image, &d->work, d->sandbox, image);
     if (!all->has_image)
         kith_progress("warning: cannot use the builder image %s: %s", image,
@@ -143,8 +181,9 @@ static bool lists_feature(const struct image_gap *gaps, const char *feature)
 }
 
 /* Refuses what is certain to fail or differ, and warns of the rest unless `known` has it. */
-static bool report_gaps(struct deploy_images *d, const struct built_image *built,
-                        const struct image_gap *known, bool has_failed)
+static bool report_gaps(struct deploy_images *d, const struct builders *all,
+                        const struct built_image *built, const struct image_gap *known,
+                        bool has_failed)
 {
     struct image_work *w = &d->work;
     const char *refusals = "";
@@ -154,10 +193,17 @@ static bool report_gaps(struct deploy_images *d, const struct built_image *built
 
         if (gap->needs_failure ? !has_failed : lists_feature(known, gap->feature))
             continue;
-        if (gap->is_certain && !built->recipe.build->ignores_syntax)
-            refusals = arena_printf(&w->mem, "%s%s\n", refusals, text);
-        else
+        if (!gap->is_certain || built->recipe.build->ignores_syntax) {
             kith_progress("warning: %s", text);
+        } else if (all->has_host) {
+            kith_progress("note: %s: %s does not support %s, so this deploy uses --builder host",
+                          built->recipe.build->service,
+                          image_builder_describe(&built->builder, &w->mem), gap->feature);
+            d->needs_host = true;
+            return false;
+        } else {
+            refusals = arena_printf(&w->mem, "%s%s\n", refusals, text);
+        }
     }
     return !*refusals ||
            image_work_fail(
@@ -206,7 +252,7 @@ static bool prepare_build(struct deploy_images *d, const struct lookup *l, struc
             "warning: %s: a remote Dockerfile is not checked, and %s may build it differently from BuildKit",
             build->service, image_builder_describe(&built->builder, &w->mem));
     return image_builder_check(&built->builder, w, build) &&
-           report_gaps(d, built, /* known= */ NULL, /* has_failed= */ false);
+           report_gaps(d, all, built, /* known= */ NULL, /* has_failed= */ false);
 }
 
 static bool run_build(struct image_work *w, struct built_image *built)
@@ -237,7 +283,7 @@ static bool build_and_review(struct deploy_images *d, struct builders *all,
             choose_builder(d, all, built);
         bool is_final = built->builder.launcher == used.launcher;
 
-        if (!report_gaps(d, built, known, is_final && !ok))
+        if (!report_gaps(d, all, built, known, is_final && !ok))
             return false;
         if (is_final)
             return ok || image_work_fail(w, "%s", why);
@@ -258,7 +304,7 @@ static bool build_image(struct deploy_images *d, const struct lookup *l, struct 
     return true;
 }
 
-static int build_all(struct deploy_images *d, const struct lookup *l,
+static int build_all(struct connection *conn, struct deploy_images *d, const struct lookup *l,
                      const struct compose_build *builds)
 {
     enum builder_kind wanted;
@@ -269,10 +315,17 @@ static int build_all(struct deploy_images *d, const struct lookup *l,
         return status;
     bool ok = image_builder_find(&all.own, &d->work, wanted);
 
+    all.has_host = d->may_use_host && wanted == BUILDER_ANY && project_client_can_build_here(conn);
     for (const struct compose_build *b = builds; ok && b; b = b->next)
         ok = prepare_build(d, l, &all, b);
-    for (struct built_image *b = d->built; ok && b; b = b->next)
+    for (struct built_image *b = d->built; ok && !d->dry_run && b; b = b->next)
         ok = !b->recipe.build || build_image(d, l, &all, b);
+    if (d->needs_host)
+        return KITH_FAILED;
+    if (d->dry_run && !ok)
+        kith_progress("warning: a deploy is refused: %s", buf_cstr(&d->work.why));
+    if (d->dry_run)
+        return assume_last_builds(conn, d, l, builds);
     if (ok)
         return KITH_DONE;
     kith_print_file_errors(&d->work.why);
@@ -353,11 +406,7 @@ int deploy_images_build(struct connection *conn, struct deploy_images *d, struct
         d->pushed[i] = l.found.images[i].metadata;
     if (d->clone_source && (status = use_original_images(conn, d, &l, services)) != KITH_DONE)
         return status;
-    if (services->builds && !d->dry_run)
-        return build_all(d, &l, services->builds);
-    for (const struct compose_build *b = services->builds; b; b = b->next)
-        assume_last_build(d, &l, b);
-    return KITH_DONE;
+    return services->builds ? build_all(conn, d, &l, services->builds) : KITH_DONE;
 }
 
 int deploy_images_push(struct connection *conn, struct deploy_images *d)

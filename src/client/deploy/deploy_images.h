@@ -12,12 +12,16 @@
 
 struct built_image;
 
-/* The caller sets the first four members, zeroes the rest, and frees everything with image_work_deinit(&work). */
+/* The caller sets the first five members, zeroes the rest, and frees everything with image_work_deinit(&work). */
 struct deploy_images {
     const char *builder; /* see pushing_parse_builder() */
-    bool dry_run;        /* build nothing, and assume the images of the last build */
+    bool dry_run;        /* check the builds, but assume the images of the last build */
     const struct build_sandbox *sandbox; /* NULL: this is not a deploy on a host */
     const char *clone_source; /* the stack whose images stand in for missing ones; may be NULL */
+    bool may_use_host;        /* the caller acts on needs_host */
+    /* The build has failed without an error message, and must be repeated as one on this host. That is chosen for
+     * root, if the local builder cannot build a Dockerfile and the user has not named it. */
+    bool needs_host;
     struct image_work work;
     struct image_metadata *pushed; /* for struct compose_resolver */
     struct built_image *built;

@@ -1,9 +1,13 @@
 #include "client/deploy/project_client.h"
 
+#include "client/libkith/address.h"
+#include "client/remote/ssh.h"
 #include "formats/spec/units.h"
 #include "formats/view/diagnostics.h"
+#include "lib/os/spawn.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +30,9 @@ static void read_exactly(const struct archive_input *in, char *ret, size_t size)
     for (size_t len = 0; len < size;) {
         ssize_t n = archive_input_read(in, ret + len, size - len);
 
-        if (n <= 0)
+        if (n == 0) /* the client has ended, and has said why */
+            _exit(kith_failed("nothing was deployed"));
+        if (n < 0)
             _exit(kith_failed("the client has stopped responding, and nothing was deployed"));
         len += (size_t)n;
     }
@@ -99,7 +105,7 @@ void project_client_fetch_directory(struct archive_input *in, const char *path,
     fetch_archive(in, "pack", path, into, mem);
 }
 
-int project_client_exec(const char *address, const char *const *arguments, struct arena *mem)
+static int exec_script(const char *address, const char *const *arguments, struct arena *mem)
 {
     const char *const shell[] = {"sh", "-c", kith_ssh_script, "kith"};
     size_t size = sizeof(*arguments);
@@ -113,4 +119,42 @@ int project_client_exec(const char *address, const char *const *arguments, struc
     signal(SIGPIPE, SIG_DFL);
     execv("/bin/sh", argv);
     return kith_failed("cannot run /bin/sh: %s", strerror(errno));
+}
+
+/* Returns NULL if the connection leads to another machine. */
+static const char *find_socket(const struct connection *conn)
+{
+    const char *addresses[CONTEXTS_HOSTS_MAX];
+
+    connection_addresses(conn, addresses);
+    return *addresses[0] == '/' ? addresses[0] : address_ipc_path(addresses[0]);
+}
+
+bool project_client_can_build_here(const struct connection *conn)
+{
+    char program[PATH_MAX];
+
+    return geteuid() == 0 && find_socket(conn) &&
+           spawn_find_program(program, sizeof(program), "buildah");
+}
+
+int project_client_exec(struct connection *conn, const char *const *arguments, struct arena *mem)
+{
+    const char *socket = find_socket(conn);
+    char program[PATH_MAX];
+    int status;
+
+    if (!connection_request(conn, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status))
+        return status;
+    if (!conn->ssh_host && (!socket || geteuid() != 0))
+        return kith_usage_error(
+            "--builder host needs root on a host: use sudo there, or add -a ssh://USER@HOST");
+    if (!conn->ssh_host && !realpath("/proc/self/exe", program))
+        return kith_failed("cannot find this program: %s", strerror(errno));
+    const char *address =
+        arena_str(mem, bytes_str(conn->ssh_host ? conn->ssh_host->address : socket));
+
+    setenv("_klocal", conn->ssh_host ? "" : program, /* overwrite= */ 1);
+    connection_close(conn);
+    return exec_script(address, arguments, mem);
 }

@@ -19,6 +19,7 @@
  * The loader's callbacks cannot fail, so these functions report an error and exit. They run in a build sandbox, which
  * cleans up. Results are allocated in `mem`.
  */
+#include "client/connection/connection.h"
 #include "client/deploy/archive_input.h"
 #include "formats/compose/dockerignore.h"
 
@@ -38,8 +39,11 @@ void project_client_fetch_directory(struct archive_input *in, const char *path,
                                     const struct dockerignore *ignored, const char *into,
                                     struct arena *mem);
 
-/* The other side: replaces this process with the script, which runs `kith` with these NULL-terminated arguments at an
- * ssh:// address. Returns an exit status after an error. */
-int project_client_exec(const char *address, const char *const *arguments, struct arena *mem);
+/* The other side: replaces this process with the script, which runs `kith` with these NULL-terminated arguments on the
+ * connection's host: through ssh, or directly for root at a daemon's socket. Returns an exit status after an error. */
+int project_client_exec(struct connection *conn, const char *const *arguments, struct arena *mem);
+
+/* Whether this process runs as root on the connection's host, and that has buildah. */
+bool project_client_can_build_here(const struct connection *conn);
 
 #endif

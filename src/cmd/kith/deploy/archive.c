@@ -4,8 +4,6 @@
 #include "client/deploy/project_client.h"
 #include "client/deploy/pushing.h"
 #include "client/diagnose/host_checks.h"
-#include "client/remote/ssh.h"
-#include "cmd/kith/cli_request.h"
 #include "formats/spec/units.h"
 #include "lib/os/outbound_proxy.h"
 
@@ -17,19 +15,14 @@
 
 /* ---- the client ---- */
 
-static int deploy_through_host(struct kith *k, struct arena *mem)
+int archive_deploy_on_host(struct kith *k)
 {
-    int status;
+    struct arena mem = {0};
+    int status =
+        project_client_exec(&k->conn, args_format_for_host(&k->args, "deploy", &mem), &mem);
 
-    if (!cli_request(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status))
-        return status;
-    if (!k->conn.ssh_host)
-        return kith_usage(k, "--builder " PUSHING_HOST_BUILDER
-                             " needs ssh access to a host: add -a ssh://USER@HOST");
-    const char *address = arena_str(mem, bytes_str(k->conn.ssh_host->address));
-
-    cli_disconnect(k);
-    return project_client_exec(address, args_format_for_host(&k->args, "deploy", mem), mem);
+    arena_deinit(&mem);
+    return status;
 }
 
 static int refuse_archive_flags(const struct kith *k)
@@ -131,7 +124,7 @@ bool archive_begin_deploy(struct kith *k, struct compose_context *c, struct arch
 
     if (!args_has(&k->args, FLAG_ARCHIVE)) {
         *ret_status = builder && strcmp(builder, PUSHING_HOST_BUILDER) == 0
-                          ? deploy_through_host(k, c->mem)
+                          ? archive_deploy_on_host(k)
                           : refuse_archive_flags(k);
         return *ret_status == KITH_DONE;
     }

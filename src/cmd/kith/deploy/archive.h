@@ -15,4 +15,7 @@ struct archive_deploy {
 bool archive_begin_deploy(struct kith *k, struct compose_context *c, struct archive_deploy **ret,
                           int *ret_status);
 
+/* Replaces this process with a deploy on a host. Returns an exit status after an error. */
+int archive_deploy_on_host(struct kith *k);
+
 #endif

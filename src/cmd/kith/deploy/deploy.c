@@ -176,9 +176,7 @@ static int prepare_host_builds(struct deploy_state *d)
     d->images.builder = image_builder_name(BUILDER_BUILDAH);
     d->images.sandbox = &a->sandbox;
     sent_project_report_unset(&a->project, &d->project);
-    if (d->images.dry_run)
-        return KITH_DONE;
-    if (build_sandbox_lock_stack(&a->sandbox, d->project.name) ||
+    if ((!d->images.dry_run && build_sandbox_lock_stack(&a->sandbox, d->project.name)) ||
         sent_project_fetch_builds(&a->project, d->services.builds))
         return KITH_FAILED;
     return d->services.builds ? build_sandbox_acquire_builder(&a->sandbox, d->project.name)
@@ -556,11 +554,12 @@ int kith_deploy(struct kith *k)
                 : args_has(a, FLAG_EMPTY)                                 ? DOCKER_DATA_UNWANTED
                 : args_has(a, FLAG_IMPORT_VOLUMES)                        ? DOCKER_IMPORT_VOLUMES
                                                                           : DOCKER_UNDECIDED);
+    d.images.may_use_host = true;
     if (archive_begin_deploy(k, &d.c, &d.archive, &status))
         status = run_deploy(k, &d);
     image_work_deinit(&d.images.work);
     arena_deinit(&d.mem);
-    return status;
+    return d.images.needs_host ? archive_deploy_on_host(k) : status;
 }
 
 int kith_import_docker(struct kith *k)
