@@ -131,7 +131,8 @@ class Writer(random.Random):
         name = lambda: self.mostly(["X-User", ".", "if", "unless", "_" * 64], 64)  # noqa: E731
         regex = lambda: {"regex": self.awkward(512, REGEX_PIECES), "replacement": path().replace("$", "$0")}  # noqa: E731
         others = self.some(
-            0.25, port=lambda: "if", redirect=lambda: self.choice([False, 301]), compress=lambda: True, access_log=lambda: True,
+            0.25, port=lambda: "if", protocol=lambda: self.choice(["http", "grpc"]),
+            redirect=lambda: self.choice([False, 301]), compress=lambda: True, access_log=lambda: True,
             allow_from=lambda: self.several(lambda: self.mostly(["0.0.0.0/0", "::/0", "::ffff:10.0.0.1", "10.0.0.1/08"], 64), 256),
             rate_limit=lambda: {"requests": 10 ** 6, "per": self.choice(["1ms", "24h"]), "burst": self.choice([1, 10 ** 6])},
             basic_auth=lambda: {"secret": "users", "realm": line(128), "user_header": name(), "remove_header": True},

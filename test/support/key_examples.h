@@ -109,6 +109,7 @@ static const struct {
     const char *siblings; /* entries of the same map */
 } requirements[] = {
     {"balance sticky client_close fallback allow shed_load require_tls answer_timeout traffic ingress scale", "mesh: http"},
+    {"duplex", "mesh: grpc"},
     {"promote", "mesh: http, traffic: {v2: 10 %}"},
     {"check.port check.every check.timeout check.fail check.pass check.start_period check.start_every "
      "startup.port startup.every startup.timeout startup.fail startup.pass startup.start_period startup.start_every "

@@ -13,6 +13,7 @@
 #include "core/mesh/requests.h"
 #include "core/wire/config_rules.h"
 #include "core/wire/ingress_names.h"
+#include "core/wire/route_rules.h"
 
 #include <string.h>
 
@@ -38,6 +39,11 @@
  * overhead, adjacent buffers of exactly 64 KiB are 16 bytes apart within a page. At that distance, memcpy() is 20 times
  * slower on AMD Zen 3 (glibc bug 30994). With this size, they are 128 bytes apart. */
 #define BUFFER_TUNING "  tune.bufsize 65648\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
+
+/* HAProxy grants an HTTP/2 peer more data than it can buffer, and then stops reading that connection. If both directions
+ * are full, each waits for a WINDOW_UPDATE behind unread data, forever. This window keeps a sender from getting that far
+ * ahead of a receiver with the default of 64 KiB. HAProxy has one setting for all its frontends. */
+#define DUPLEX_WINDOW "  tune.h2.initial-window-size 8192\n"
 
 void haproxy_quote(struct buf *out, struct bytes text)
 {
@@ -84,11 +90,19 @@ void haproxy_write_server_name(struct buf *out, const struct mesh_service *s,
     buf_printf(out, "/%s", ulid_text(&server->id).s);
 }
 
+static bool backend_uses_http2(const struct mesh_service *s, uint32_t canary)
+{
+    uint32_t first_port = 1 + s->spec.traffic_n;
+
+    return route_port_uses_http2(
+        &s->spec, canary < first_port ? (struct bytes){0} : s->route_ports[canary - first_port]);
+}
+
 void haproxy_write_server_options(struct buf *out, const struct mesh *m,
                                   const struct mesh_service *s, const struct mesh_server *server)
 {
     haproxy_tls_write_server(out, m, s, server);
-    buf_str(out, s->spec.http2 ? " proto h2" : "");
+    buf_str(out, backend_uses_http2(s, server->canary) ? " proto h2" : "");
     buf_printf(out, " id %u", (unsigned)server->haproxy_id);
 }
 
@@ -102,6 +116,22 @@ static bool aborts_on_close(const struct mesh_spec *spec)
 void haproxy_write_client_close(struct buf *out, const struct mesh_spec *spec)
 {
     buf_str(out, aborts_on_close(spec) ? "  option abortonclose\n" : "  no option abortonclose\n");
+}
+
+void haproxy_write_log_format(struct buf *out, const struct mesh *m, struct bytes service,
+                              const char *sequence, const char *end)
+{
+    buf_printf(out,
+               "  log-format \"" BYTES_FMT
+               " %%b %%s %%ST %%ts %%rc %%[var(txn.us)] us %%Tw %s %%[var(sess.as)]%s%s\"\n",
+               BYTES_ARG(service), sequence, haproxy_trace_format(&m->tracing), end);
+}
+
+void haproxy_write_request_rules(struct buf *out, const struct mesh *m)
+{
+    buf_str(out, "  http-request set-var(txn.at) date(0,us)\n"
+                 "  http-response set-var(txn.us) date(0,us),sub(txn.at)\n");
+    haproxy_trace_write_rules(out, &m->tracing);
 }
 
 /* ---- sections of the file ---- */
@@ -132,6 +162,17 @@ void haproxy_write_worker_id(struct buf *out, uint32_t id)
         buf_printf(out, "  uid %u\n  gid %u\n", (unsigned)id, (unsigned)id);
 }
 
+static bool has_duplex_service(const struct mesh *m)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
+        if (s->spec.duplex)
+            return true;
+    }
+    return false;
+}
+
 static void write_global(struct buf *out, const struct mesh *m, const struct haproxy_setup *setup)
 {
     buf_str(out, "# Written by kithd: do not change it.\nglobal\n  default-path config\n");
@@ -143,7 +184,10 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
                "  hard-stop-after " IDLE_TIMEOUT "\n"
                "  mworker-max-reloads " MAX_RELOADS "\n" BUFFER_TUNING,
                setup->socket_number);
-    haproxy_ingress_write_global(out, &setup->ingress);
+    if (has_duplex_service(m))
+        buf_str(out, DUPLEX_WINDOW);
+    else
+        haproxy_ingress_write_global(out, &setup->ingress);
     write_scripts(out, m, setup->dir);
 }
 
@@ -164,6 +208,7 @@ static void write_defaults(struct buf *out, bool aborts)
                  "  option srvtcpka\n"
                  "  option idle-close-on-response\n"
                  "  option redispatch 1\n"
+                 "  default-server " HAPROXY_PURGE_DELAY "\n"
                  "  retries 2\n");
     buf_str(out, aborts ? "  option abortonclose\n" : "");
 }
@@ -261,14 +306,9 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
     haproxy_access_write_local(out, s);
     haproxy_flows_write_rules(out, s->address);
     if (http) {
-        buf_printf(out,
-                   "  log-format \"" BYTES_FMT
-                   " %%b %%s %%ST %%ts %%rc %%[var(txn.us)] us %%Tw %%lc %%[var(sess.as)]%s\"\n"
-                   "  http-request set-var(txn.at) date(0,us)\n"
-                   "  http-response set-var(txn.us) date(0,us),sub(txn.at)\n",
-                   BYTES_ARG(s->name), haproxy_trace_format(&m->tracing));
-        haproxy_trace_write_rules(out, &m->tracing);
-        buf_printf(out, HANDOFF_RULE, s->spec.http2 ? "http2" : "http");
+        haproxy_write_log_format(out, m, s->name, /* sequence= */ "%lc", /* end= */ "");
+        haproxy_write_request_rules(out, m);
+        buf_printf(out, HANDOFF_RULE, route_any_uses_http2(&s->spec) ? "http2" : "http");
     } else {
         buf_printf(out, "  log-format \"" BYTES_FMT " %%b %%s 0 %%ts %%rc %%Tc ms 0 %%lc _\"\n",
                    BYTES_ARG(s->name));
@@ -327,7 +367,7 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
     buf_printf(out, "\n  mode %s\n%s", http ? "http" : "tcp", http ? RETRIES : "");
     if (http) {
         /* On an HTTP/2 connection that clients share, one slow reader would stall the others. */
-        buf_printf(out, "  http-reuse %s\n", s->spec.http2 ? "safe" : "always");
+        buf_printf(out, "  http-reuse %s\n", backend_uses_http2(s, canary) ? "safe" : "always");
         buf_str(out, s->spec.routes_n ? HAPROXY_DROP_ROUTE_HEADER : "");
         buf_str(out, "  http-request disable-l7-retry if ");
         haproxy_marks_write_no_retries(out, s);

@@ -15,6 +15,11 @@
  * and than the keep-alive interval of event streams. */
 #define HAPROXY_SERVER_TIMEOUT_MS (15u * 60 * 1000)
 
+/* HTTP/1 servers close an idle connection without notice, many after 5 s. A POST that is sent at that moment fails, and
+ * must not be retried. So the proxy closes first. It halves its spare connections at this interval, which ends a single
+ * one within 1.5 s, and 16 within 3 s. All servers need it, because one timer serves them, and is never advanced. */
+#define HAPROXY_PURGE_DELAY "pool-purge-delay 500ms"
+
 #define HAPROXY_FILE "haproxy.cfg"
 
 /* Each worker has its own admin socket, because the old and the new worker both listen during a reload. */
@@ -49,6 +54,12 @@ void haproxy_write_server_options(struct buf *out, const struct mesh *m,
 
 /* Writes what a backend of the ingress does when a client of this service closes its connection. */
 void haproxy_write_client_close(struct buf *out, const struct mesh_spec *spec);
+
+/* These write the parts of a frontend that time, trace and log its HTTP requests. The arguments are parts of the log
+ * format: see requests.h. */
+void haproxy_write_log_format(struct buf *out, const struct mesh *m, struct bytes service,
+                              const char *sequence, const char *end);
+void haproxy_write_request_rules(struct buf *out, const struct mesh *m);
 
 /* Appends one word that HAProxy reads as exactly this text (configuration.txt, 2.2). Not for log formats, in which %
  * has a meaning. */

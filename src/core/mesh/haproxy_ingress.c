@@ -35,13 +35,13 @@
 #define NORMALIZE_HOST                                                                             \
     "  http-request set-var(txn.name) 'req.fhdr(host),lower,regsub(\"[.]?(:[0-9]*)?$\",\"\")'\n"
 
-/* The service's frontend logs each request, with one exception: if an instance closes its connection without a
- * response, HAProxy closes a reused client connection silently, so that the client retries. That client is the
- * ingress, which responds with 502. So it logs the requests for which it has received no response. */
-#define UNANSWERED_FORMAT                                                                          \
-    "  log-format \"- %b <NOSRV> %ST %ts 0 - us 0 0 _in" ACCESS_LINE_FORMAT                        \
-    "\"\n  error-log-format -\n"                                                                   \
-    "  option dontlognull\n  http-request set-log-level silent\n"
+/* Other hosts learn the caller of a direct request from this variable: see haproxy_access.c. */
+#define CALLER "  tcp-request connection set-var(sess.as) str(_in)\n"
+
+/* The service's frontend logs each request that is not direct, with one exception: if an instance closes its
+ * connection without a response, HAProxy closes a reused client connection silently, so that the client retries. That
+ * client is the ingress, which responds with 502. So it logs the requests for which it has received no response. */
+#define SILENT           "  error-log-format -\n  option dontlognull\n  http-request set-log-level silent\n"
 #define UNANSWERED_RULES "  http-request set-log-level info\n  http-response set-log-level silent\n"
 
 /* ---- settings and health ---- */
@@ -76,6 +76,7 @@ void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh *m)
     if (!in->configured)
         return;
     haproxy_route_table_add_files(f, m);
+    haproxy_direct_add_files(f, m);
     in->applied_until_s = in->healthy_until_s;
     buf_printf(&text, "until %lld\n", (long long)in->applied_until_s);
     haproxy_files_add(f, HEALTH_MAP, &text);
@@ -234,16 +235,21 @@ void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
     buf_str(out, FRONTEND "  mode http\n");
     write_binds(out, listeners, &m->https);
     buf_str(out, m->ingress.balancers.len ? EXPECT_PROXY : "");
-    buf_str(out, UNANSWERED_FORMAT HEALTH NORMALIZE_HOST HAPROXY_DROP_ROUTE_HEADER);
+    haproxy_write_log_format(out, m, bytes_str(HAPROXY_DIRECT_SERVICE), HAPROXY_DIRECT_SEQUENCE,
+                             ACCESS_LINE_FORMAT);
+    buf_str(out, CALLER SILENT HEALTH NORMALIZE_HOST HAPROXY_DROP_ROUTE_HEADER);
     haproxy_https_write_challenge(out, &m->https);
     haproxy_route_table_write_name(out, m);
     haproxy_forwarded_write_rules(out, m->ingress.trusted.len > 0);
     if (m->https.configured)
         haproxy_https_write_location(out, managed_port(listeners));
     haproxy_route_table_write_path(out, m);
-    buf_str(out, "  default_backend .nothing\nbackend .nothing\n  mode http\n"
+    haproxy_direct_write_rules(out, m);
+    buf_str(out, "  use_backend %[var(txn.route)] if { var(txn.route) -m found }\n"
+                 "  default_backend .nothing\nbackend .nothing\n  mode http\n"
                  "  http-request return status 404 content-type text/plain string "
                  "\"nothing is here\"\n");
+    haproxy_direct_write_table(out);
     TREE_FOREACH (s, mesh_services, &m->services) {
         if (haproxy_route_is_served(s))
             write_backends(out, m, s);

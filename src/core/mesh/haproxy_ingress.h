@@ -2,11 +2,13 @@
 #define KITH_MESH_HAPROXY_INGRESS_H
 /*
  * The ingress in HAProxy's configuration. Requests from outside go by host name and path to the service's own mesh
- * address, so balancing, retries and fallbacks apply to them too. haproxy_forwarded.h sets their headers.
+ * address, so balancing, retries and fallbacks apply to them too. haproxy_direct.h has a shorter way for most of
+ * them, and haproxy_forwarded.h sets their headers.
  *
  * The health URL succeeds until a time that the peer keeps advancing. So it also fails if kithd stops or hangs.
  */
 #include "core/mesh/haproxy_auth.h"
+#include "core/mesh/haproxy_direct.h"
 #include "core/mesh/haproxy_route_table.h"
 #include "core/mesh/mesh.h"
 
@@ -37,7 +39,8 @@ void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
                                   const struct haproxy_listeners *listeners);
 
 /* haproxy_ingress_add_files() adds at most this many files. */
-#define HAPROXY_INGRESS_FILES (3 + HAPROXY_AUTH_FILES + HAPROXY_ROUTE_TABLE_FILES)
+#define HAPROXY_INGRESS_FILES                                                                      \
+    (3 + HAPROXY_AUTH_FILES + HAPROXY_ROUTE_TABLE_FILES + HAPROXY_DIRECT_FILES)
 void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh *m);
 /* Appends the command that updates the health URL, if one is needed. */
 void haproxy_ingress_write_commands(struct buf *out, struct mesh_ingress *in);

@@ -285,11 +285,12 @@ void haproxy_route_write_backend(struct buf *out, const struct mesh *m,
                                  const struct mesh_service *s, uint32_t route)
 {
     struct route_spec r = ingress_routes_get(&s->spec, route);
+    bool http2 = route_port_uses_http2(&s->spec, r.port);
     struct arena mem = {0};
 
     buf_printf(out, "backend %s\n  mode http\n%s  server here " BYTES_FMT "%s\n",
-               haproxy_route_backend(s, route, &mem), s->spec.http2 ? HTTP2_REUSE : HTTP1_REUSE,
-               BYTES_ARG(find_ingress_caller(s)->value), s->spec.http2 ? " proto h2" : "");
+               haproxy_route_backend(s, route, &mem), http2 ? HTTP2_REUSE : HTTP1_REUSE,
+               BYTES_ARG(find_ingress_caller(s)->value), http2 ? " proto h2" : "");
     arena_deinit(&mem);
     haproxy_write_client_close(out, &s->spec);
     if (s->spec.access_log)
@@ -299,9 +300,7 @@ void haproxy_route_write_backend(struct buf *out, const struct mesh *m,
                        "{ var(txn.secure) -m found }");
     if (!s->spec.routes_n)
         return;
-    /* HTTP/2 can name other hosts, in :authority and in further Host headers, than the one that chose the route. */
-    if (haproxy_route_has_protected(s))
-        buf_str(out, REQUEST "set-header host %[req.fhdr(host)]\n");
+    buf_str(out, haproxy_route_has_protected(s) ? HAPROXY_SINGLE_HOST : "");
     write_allowlist(out, &r);
     write_rate_limit(out, &r.rate_limit);
     haproxy_cors_write_rules(out, &r.cors);

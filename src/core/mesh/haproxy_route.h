@@ -11,6 +11,8 @@
 
 #define HAPROXY_ROUTE_HEADER      "kith-route"
 #define HAPROXY_DROP_ROUTE_HEADER "  http-request del-header " HAPROXY_ROUTE_HEADER "\n"
+/* HTTP/2 can name other hosts, in :authority and in further Host headers, than the one that chose the route. */
+#define HAPROXY_SINGLE_HOST "  http-request set-header host %[req.fhdr(host)]\n"
 
 /* Whether the service has routes, and all are valid. Otherwise none of them may be written. */
 bool haproxy_route_is_served(const struct mesh_service *s);

@@ -103,7 +103,6 @@ void haproxy_route_table_write_path(struct buf *out, struct mesh *m)
                      ") if known\n");
     if (has_protected_route(m))
         write_guard(out);
-    buf_str(out, "  use_backend %[var(txn.route)] if { var(txn.route) -m found }\n");
 }
 
 /* ---- maps ---- */

@@ -11,7 +11,7 @@
 #include "core/mesh/mesh.h"
 
 /* These write frontend rules. If no route has the exact name, the first replaces txn.name with its wildcard, or else
- * with INGRESS_ANY_NAME. The second selects the backend, if a route matches. */
+ * with INGRESS_ANY_NAME. The second sets txn.route to the name of a backend, if a route matches. */
 void haproxy_route_table_write_name(struct buf *out, struct mesh *m);
 void haproxy_route_table_write_path(struct buf *out, struct mesh *m);
 

@@ -8,7 +8,7 @@
 
 /* The defaults of a server in the configuration. HAProxy 2.6 gives an added one no pool of idle connections, so each
  * request would open a connection, and make a TLS handshake with another host. */
-#define POOL " pool-max-conn -1 pool-purge-delay 5s"
+#define POOL " pool-max-conn -1 " HAPROXY_PURGE_DELAY
 
 static void add_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                        const struct mesh_server *server)

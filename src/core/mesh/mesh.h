@@ -98,7 +98,7 @@ struct mesh_service_stats {
     struct mesh_counters internal, ingress;
     /* Lost log lines: in this window (they may still arrive), and in earlier ones. */
     uint64_t missing, unlogged;
-    uint32_t log_seq; /* sequence number of the last log line */
+    uint32_t log_seq, direct_log_seq; /* sequence numbers of the last log lines */
     /* Log lines whose duplicate is still expected: see is_repeated() in steering.c. */
     int64_t unpaired;
     uint32_t unpaired_ms;

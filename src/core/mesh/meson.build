@@ -11,7 +11,7 @@ kith_mesh = static_library(
     files('access_lines.c', 'canary_analysis.c', 'concurrency.c', 'exclusion.c', 'haproxy_access.c', 'haproxy_config.c',
         'haproxy_cors.c', 'haproxy_files.c', 'haproxy_forwarded.c', 'haproxy_hold.c', 'haproxy_https.c', 'haproxy_ingress.c', 'haproxy_marks.c', 'haproxy_stale.c', 'haproxy_stat.c', 'haproxy_steps.c',
         'haproxy_sticky.c', 'haproxy_tls.c', 'haproxy_trace.c', 'mesh.c', 'mesh_status.c', 'mesh_tls.c', 'refusals.c', 'reloads.c', 'mesh_relay.c', 'requests.c', 'steering.c', 'mesh_traffic.c', 'canaries.c'),
-    files('haproxy_auth.c', 'haproxy_flows.c', 'haproxy_route.c', 'haproxy_route_table.c'),
+    files('haproxy_auth.c', 'haproxy_direct.c', 'haproxy_flows.c', 'haproxy_route.c', 'haproxy_route_table.c'),
     haproxy_auth_script,
     include_directories: kith_inc,
     implicit_include_directories: false,

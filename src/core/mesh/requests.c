@@ -78,8 +78,19 @@ static int read_unanswered(struct request *ret, struct bytes backend, struct byt
     return 0;
 }
 
+/* Removes the fields for the access log, which only the lines of the ingress have. Returns whether there were any. */
+static bool cut_access_fields(struct bytes *line)
+{
+    struct bytes rest = *line;
+
+    *line = request_next_part(&rest, '|');
+    line->len -= rest.len && line->len;
+    return rest.len > 0;
+}
+
 int request_read(struct request *ret, struct bytes line)
 {
+    bool by_ingress = cut_access_fields(&line);
     struct bytes service = next_word(&line), backend = next_word(&line);
     struct bytes server = next_word(&line), code = next_word(&line);
     struct bytes state = next_word(&line), retries = next_word(&line), latency = next_word(&line);
@@ -91,6 +102,7 @@ int request_read(struct request *ret, struct bytes line)
     *ret = (struct request){.state = state, .origin = origin_of(caller)};
     if (bytes_starts(backend, bytes_str(HAPROXY_INGRESS_BACKEND)))
         return read_unanswered(ret, backend, code);
+    ret->direct = by_ingress;
     if (line.len && line.data[0] != '-')
         ret->span = line;
     const uint8_t *dot = backend.len ? memchr(backend.data, '.', backend.len) : NULL;

@@ -29,9 +29,10 @@ struct request {
     struct ulid server;     /* zero: none */
     enum request_outcome outcome;
     bool unanswered;   /* the ingress reports it, since the service's frontend sent no response */
+    bool direct;       /* the ingress reports it, having skipped that frontend (haproxy_direct.h) */
     bool endpoint_5xx; /* the endpoint itself responded with 5xx */
     uint32_t retries;
-    uint32_t log_seq; /* the line's sequence number per worker and frontend; 0: unknown */
+    uint32_t log_seq; /* the line's sequence number per worker, service and `direct`; 0: unknown */
     /* Time to the start of the response, without the time in HAProxy's queue. With `tcp`, the time to connect. */
     uint32_t latency_us;
     bool timed;         /* latency_us is valid */

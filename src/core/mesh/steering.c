@@ -49,14 +49,14 @@ static void record_response(struct mesh_server *server, const struct request *r,
 
 /* Returns how many requests a log line represents, since lines are lost in bursts. It tolerates lines from an old
  * worker, which has other sequence numbers, and reordering between threads. */
-static uint32_t lines_since(struct mesh_service_stats *stats, uint32_t seq)
+static uint32_t lines_since(uint32_t *last, uint32_t seq)
 {
-    uint32_t ahead = seq - stats->log_seq, behind = stats->log_seq - seq;
-    bool known = stats->log_seq && seq;
+    uint32_t ahead = seq - *last, behind = *last - seq;
+    bool known = *last && seq;
 
     if (known && behind < LOST_LINES_MAX)
         return 0; /* already counted as lost */
-    stats->log_seq = seq ? seq : stats->log_seq;
+    *last = seq ? seq : *last;
     return known && ahead < LOST_LINES_MAX ? ahead : 1;
 }
 
@@ -64,7 +64,7 @@ static uint32_t lines_since(struct mesh_service_stats *stats, uint32_t seq)
  * ingress then logs the same request, and either line can arrive first. True for the second of such a pair. */
 static bool is_repeated(struct mesh_service_stats *stats, const struct request *r, uint32_t now_ms)
 {
-    bool unconnected = r->origin == REQUEST_INGRESS && r->outcome == REQUEST_FAILED &&
+    bool unconnected = r->origin == REQUEST_INGRESS && !r->direct && r->outcome == REQUEST_FAILED &&
                        r->state.len > 1 && r->state.data[1] == 'C';
 
     if (!r->unanswered && !unconnected)
@@ -91,7 +91,7 @@ void steering_record(struct mesh *m, const struct request *r, uint32_t now_ms)
         served_by->stats.last_used_ms = now_ms;
     }
     struct mesh_service_stats *stats = &s->stats;
-    uint32_t lines = lines_since(stats, r->log_seq);
+    uint32_t lines = lines_since(r->direct ? &stats->direct_log_seq : &stats->log_seq, r->log_seq);
 
     mesh_traffic_record(stats, r, lines);
     stats->requests += lines;

@@ -156,6 +156,8 @@ static bool check_mesh(const struct mesh_spec *m, struct buf *why)
             "ingress, shed_load, a fallback response, and balancing by header or cookie need mesh: http");
     if (m->kind != MESH_KIND_HTTP && (m->sticky.enabled || m->https || m->client_close))
         return fail_with(why, "sticky and client_close need mesh: http");
+    if (m->duplex && !route_any_uses_http2(m))
+        return fail_with(why, "duplex needs mesh: grpc, or a route with that protocol");
     if (m->https && m->http2)
         return fail_with(why, "mesh: https uses HTTP/1.1");
     if ((m->header.len && !config_rules_is_token(m->header)) ||

@@ -22,6 +22,32 @@ bool route_is_protected(const struct route_spec *r)
     return r->allow_from_n || r->basic_auth.secret.len || r->forward_auth.service.len;
 }
 
+static enum route_protocol find_protocol(const struct mesh_spec *mesh, struct bytes port)
+{
+    for (const struct route_spec *r = mesh->routes; r < mesh->routes + mesh->routes_n; r++) {
+        if (r->protocol &&
+            bytes_equal(r->port.len ? r->port : mesh->port, port.len ? port : mesh->port))
+            return r->protocol;
+    }
+    return ROUTE_PROTOCOL_DEFAULT;
+}
+
+bool route_port_uses_http2(const struct mesh_spec *mesh, struct bytes port)
+{
+    enum route_protocol protocol = find_protocol(mesh, port);
+
+    return protocol ? protocol == ROUTE_PROTOCOL_GRPC : mesh->http2;
+}
+
+bool route_any_uses_http2(const struct mesh_spec *mesh)
+{
+    for (uint32_t i = 0; i < mesh->routes_n; i++) {
+        if (mesh->routes[i].protocol == ROUTE_PROTOCOL_GRPC)
+            return true;
+    }
+    return mesh->http2;
+}
+
 bool route_always_redirects(const struct route_spec *r)
 {
     return r->redirect_to.url.len && !r->redirect_to.regex.len;
@@ -264,6 +290,17 @@ static const char *check_names(const struct route_spec *first, const struct rout
     return r->names_n ? NULL : "a route needs a host name, such as shop.example";
 }
 
+static const char *check_protocol(const struct mesh_spec *mesh, const struct route_spec *r)
+{
+    if (!r->protocol)
+        return NULL;
+    if (mesh->https)
+        return "mesh: https applies to all ports: remove one of the two";
+    return r->protocol == find_protocol(mesh, r->port)
+               ? NULL
+               : "an earlier route to the same port has another protocol";
+}
+
 static struct route_problem check_route(const struct mesh_spec *mesh, uint32_t index)
 {
     const struct route_spec *r = &mesh->routes[index];
@@ -271,6 +308,7 @@ static struct route_problem check_route(const struct mesh_spec *mesh, uint32_t i
     const char *const results[][2] = {
         {"host", check_names(mesh->routes, r)},
         {"path", !r->path.len || config_rules_is_path(r->path) ? NULL : PATH_RULE},
+        {"protocol", check_protocol(mesh, r)},
         {"certificate",
          !r->certificate.len || label_is_valid(r->certificate) ? NULL : "name a secret"},
         {"redirect", is_redirect_status(r->https_status) ? NULL : STATUS_RULE},

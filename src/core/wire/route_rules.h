@@ -17,6 +17,10 @@ struct route_problem route_rules_check(const struct mesh_spec *mesh);
 /* Whether the route refuses some clients. */
 bool route_is_protected(const struct route_spec *r);
 bool route_always_redirects(const struct route_spec *r);
+/* Whether a port of the service expects HTTP/2. `port` is as in a route: empty for the port of the mesh. */
+bool route_port_uses_http2(const struct mesh_spec *mesh, struct bytes port);
+/* Whether any port does. */
+bool route_any_uses_http2(const struct mesh_spec *mesh);
 bool route_has_cors(const struct route_cors *cors);
 
 /* A rate limit as a sliding window. */

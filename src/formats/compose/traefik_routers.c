@@ -114,18 +114,33 @@ static void read_backend_option(struct traefik *t, const struct tree *backend,
     }
 }
 
+static bool has_h2c_port(const struct traefik *t, const struct tree *service)
+{
+    const struct tree *backend;
+
+    TREE_EACH (backend, t->services) {
+        const struct tree *scheme = tree_get(backend, "loadbalancer.server.scheme");
+
+        if (scheme && strcmp(scheme->text, "h2c") == 0 && strcmp(backend->text, service->key) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* `cause` stands for the router. */
 static void read_scheme(struct traefik *t, const struct tree *backend, const struct tree *cause,
-                        struct tree *service)
+                        struct tree *service, struct tree *keys)
 {
     const struct tree *option = tree_get(backend, "loadbalancer.server.scheme"),
                       *earlier = tree_get(t->schemes, service->key);
     const char *scheme = option ? option->text : "http";
 
     if (!traefik_is_among(scheme, "http https h2c") ||
-        (earlier && strcmp(earlier->text, scheme) != 0))
+        (earlier && (strcmp(earlier->text, "https") == 0) != (strcmp(scheme, "https") == 0)))
         traefik_refuse(t, option ? option : cause,
-                       "the ingress uses one of http, https and h2c for all ports of a service");
+                       "the ingress uses http and h2c, or else https for all ports of a service");
+    if (strcmp(scheme, "http") == 0 && has_h2c_port(t, service))
+        tree_put(t->c, keys, "protocol", TREE_TEXT, "http");
     tree_put(t->c, t->schemes, service->key, TREE_TEXT, scheme);
     if (strcmp(scheme, "http") != 0)
         tree_put_default(t->c, tree_ensure(t->c, service, "x-kith", TREE_MAP), "mesh", TREE_TEXT,
@@ -164,7 +179,7 @@ static struct tree *find_backend(struct traefik *t, const struct router *r, stru
     TREE_EACH (option, backend)
         read_backend_option(t, backend, option, service, keys);
     if (!is_noop)
-        read_scheme(t, backend, r->rule_option, service);
+        read_scheme(t, backend, r->rule_option, service, keys);
     return service;
 }
 

@@ -32,16 +32,20 @@ def make_certificate(directory: Path, days: int) -> list[str]:
     return paths
 
 
-@step("lifecycle", ("sessions", "proxy-protocol", "certificate"), quiet=True)
+@step("lifecycle", ("sessions", "proxy-protocol", "certificate", "protocols"), quiet=True)
 def moved_site(world: World, use: str) -> None:
     """It takes all names that the shop does not have, and must not disturb the shop's visitors."""
     require(not world.may_be_mixed and world.project.ingress)
     settle(world, "moved-site")
-    routes = [{"host": [NAME, "*"], "cors": [ORIGIN], "redirect": False}, {"host": "office." + NAME, "allow_from": [BALANCER]}]
+    routes: list[dict[str, Any]] = [{"host": [NAME, "*"], "cors": [ORIGIN], "redirect": False},
+                                    {"host": "office." + NAME, "allow_from": [BALANCER]}]
     extension: dict[str, Any] = {"x-kith": {"ingress": routes, "sticky": True}}
+    if use == "protocols":
+        routes[0]["protocol"] = "http"
+        extension["x-kith"].update(mesh="grpc", duplex=True)
     deploy_tenant(world, "moved", "python3 -m http.server -d /tmp 8000", expose=[8000], deploy={"replicas": 2},
                   **extension)
-    if use == "sessions":
+    if use in ("sessions", "protocols"):
         await_head(world, use, [" 200", "set-cookie: kith-moved-app=", "allow-origin: " + ORIGIN],
                    "http://any.example/", f"-H 'Origin: {ORIGIN}'")
     elif use == "proxy-protocol" and world.kith("ingress set", "--proxy-protocol", BALANCER).ok:

@@ -260,13 +260,14 @@ static void warn_of_omitted_data(struct cmd_txn *cmd, const struct apply *reques
     }
 }
 
-/* Returns the first port other than that of `mesh` to which a route forwards, or nothing. */
+/* Returns the first port other than that of `mesh` to which a route without a protocol forwards, or nothing. */
 static struct bytes find_other_routed_port(const struct mesh_spec *m)
 {
     for (uint32_t k = 0; k < m->routes_n; k++) {
         const struct route_spec *r = &m->routes[k];
 
-        if (r->port.len && !bytes_equal(r->port, m->port) && !route_always_redirects(r))
+        if (r->port.len && !bytes_equal(r->port, m->port) && !r->protocol &&
+            !route_always_redirects(r))
             return r->port;
     }
     return (struct bytes){0};
@@ -284,9 +285,10 @@ static void warn_of_protocols(struct cmd_txn *cmd, const struct apply *request)
         buf_printf(&cmd->text,
                    "; warning: the routes of " BYTES_FMT
                    " use %s for all ports, so they fail if " BYTES_FMT " or " BYTES_FMT
-                   " serves only plain HTTP/1.1",
+                   " serves only plain HTTP/1.1%s",
                    BYTES_ARG(request->specs[k].name), m->http2 ? "HTTP/2" : "HTTPS",
-                   BYTES_ARG(m->port), BYTES_ARG(port));
+                   BYTES_ARG(m->port), BYTES_ARG(port),
+                   m->http2 ? ": give each route a protocol" : "");
         warnings++;
     }
 }

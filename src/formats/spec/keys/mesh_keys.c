@@ -238,8 +238,8 @@ void mesh_check(struct schema_context *c, struct service_spec *spec,
                 const struct yaml_node *document)
 {
     static const char *const mesh_only_keys[] = {
-        "balance",        "fallback", "traffic",     "allow",  "shed_load",
-        "answer_timeout", "promote",  "require_tls", "sticky", "client_close"};
+        "balance", "fallback",    "traffic", "allow",        "shed_load", "answer_timeout",
+        "promote", "require_tls", "sticky",  "client_close", "duplex"};
     const struct yaml_node *mesh = yaml_get(document, "mesh"),
                            *balance = yaml_get(document, "balance"),
                            *allow = yaml_get(document, "allow"),
@@ -344,6 +344,8 @@ void mesh_write(struct buf *out, const struct mesh_spec *m)
         buf_str(out, "]\n");
     if (m->sheds_load)
         buf_str(out, "shed_load: true\n");
+    if (m->duplex)
+        buf_str(out, "duplex: true\n");
     if (m->require_tls)
         buf_str(out, "require_tls: true\n");
     if (m->response_timeout_ms)

@@ -236,11 +236,20 @@ static const struct schema_choice matches[] = {
     {0},
 };
 
+static const struct schema_choice protocols[] = {
+    {"http", ROUTE_PROTOCOL_HTTP, false},
+    {"grpc", ROUTE_PROTOCOL_GRPC, false},
+    {"http2", ROUTE_PROTOCOL_GRPC, false},
+    {0},
+};
+
 static const struct schema_key route_keys[] = {
     {"host", "host: shop.example", SCHEMA_CUSTOM, .required = true, .read = read_names},
     {"path", "path: /", SCHEMA_TEXT, FIELD(route_spec, path), .min = 1, .max = ROUTE_SPEC_PATH_MAX},
     {"match", "match: exact", SCHEMA_CHOICE, FIELD(route_spec, match), .choices = matches},
     {"port", "port: 3000", SCHEMA_CUSTOM, .read = read_port},
+    {"protocol", "protocol: grpc", SCHEMA_CHOICE, FIELD(route_spec, protocol),
+     .choices = protocols},
     {"certificate", "certificate: shop-tls", SCHEMA_NAME, FIELD(route_spec, certificate)},
     {"access_log", "access_log: true", SCHEMA_BOOL, FIELD(route_entry, access_log)},
     {"redirect", "redirect: false", SCHEMA_CUSTOM, .read = read_https_redirect},

@@ -155,6 +155,8 @@ void routes_write(struct buf *out, const struct mesh_spec *m)
         if (r.match != PATH_MATCH_SUBTREE)
             buf_printf(out, ", match: %s", path_match_name(r.match));
         write_text(out, "port", r.port);
+        if (r.protocol)
+            buf_printf(out, ", protocol: %s", route_protocol_name(r.protocol));
         write_text(out, "certificate", r.certificate);
         if (r.no_redirect)
             buf_str(out, ", redirect: false");

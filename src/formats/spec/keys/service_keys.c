@@ -407,6 +407,7 @@ static const struct schema_key service_keys[] = {
      .max_items = MESH_SPEC_ALLOW_MAX_ITEMS},
     {"ingress", "ingress: shop.example", SCHEMA_CUSTOM, .read = routes_read, .sub = &route_schema},
     {"shed_load", "shed_load: true", SCHEMA_BOOL, FIELD(service_spec, mesh.sheds_load)},
+    {"duplex", "duplex: true", SCHEMA_BOOL, FIELD(service_spec, mesh.duplex)},
     {"require_tls", "require_tls: true", SCHEMA_BOOL, FIELD(service_spec, mesh.require_tls)},
     {"promote", "promote: 10m", SCHEMA_DURATION_MS, FIELD(service_spec, mesh.promote_ms),
      .min = 1000, .max = 7 * DAY_MS},

@@ -86,6 +86,7 @@ refused("job_spec: zone", "zone", "job", job={"cron": "0 3 * * *", "zone": "../.
 refused("service_spec: name", "run on service:b-shop", "plain", service="b-shop")
 refused("service_spec: stack; stack_member: name", "run on stack:b", "cold", stack="b")
 refused("stack_member: service", "run on stack:<owner>", "cold", service="b-next")
+refused("mesh_spec: duplex", ALL, "empty", mesh="grpc", duplex=True)
 refused("service_spec: priority", ALL, "plain", priority=1000)
 for rule in ("with", "not_with", "near", "not_near"):
     refused("service_spec: affinity; affinity_rule: kind service", "run on service:b-shop", "plain", place={rule: ["b-shop"]})
@@ -196,6 +197,7 @@ accepted("check_spec: grpc; grpc_check: service tls", "web",
 accepted("service_spec: mesh; mesh_spec: kind port balance header answer_ms", "web",
          mesh={"http": "http"}, balance={"header": "Host"}, answer_timeout=DAY, ingress={"host": "a.example"})
 accepted("mesh_spec: http2 sheds_load require_tls", "empty", mesh="grpc", shed_load=True, require_tls=True)
+accepted("route_spec: protocol", "empty", ingress={"host": "a.example", "protocol": "grpc"})
 accepted("mesh_spec: https client_close sticky; mesh_sticky: enabled cookie secure same_site max_age_ms", "empty", mesh="https",
          client_close="abort", sticky={"cookie": "kith-b-shop", "secure": True, "same_site": "none", "max_age": DAY})
 accepted("route_spec: cors earlier_redirects; route_cors: origins origin_regex methods headers expose_headers credentials max_age_ms",

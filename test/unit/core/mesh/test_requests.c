@@ -61,6 +61,27 @@ static void the_ingress_reports_a_request_without_a_response(void **state)
     assert_int_equal(request_read(&r, bytes_str("-")), REQUEST_BAD);
 }
 
+#define NO_ACCESS_LOG " |- 04/Jan/2027:19:00:00 +0000 200 90 1 -"
+
+static void the_ingress_reports_a_direct_request(void **state)
+{
+    (void)state;
+    struct request r;
+
+    assert_int_equal(
+        request_read(&r, bytes_str("web web " SERVER " 200 -- 1 9 us 0 7 _in" NO_ACCESS_LOG)), 0);
+    assert_true(r.direct && r.origin == REQUEST_INGRESS && r.outcome == REQUEST_GOOD &&
+                !r.span.len);
+    assert_true(r.retries == 1 && r.latency_us == 9 && r.log_seq == 7);
+    assert_int_equal(request_read(&r, bytes_str("web web " SERVER
+                                                " 200 -- 0 9 us 0 7 _in a:b 2000" NO_ACCESS_LOG)),
+                     0);
+    assert_true(bytes_equal_str(r.span, "a:b 2000"));
+    assert_int_equal(
+        request_read(&r, bytes_str("- .to.web here 502 SH 0 - us 0 - _in" NO_ACCESS_LOG)), 0);
+    assert_true(r.unanswered && !r.direct);
+}
+
 static void unrelated_lines_are_skipped(void **state)
 {
     (void)state;
@@ -106,6 +127,7 @@ int main(void)
         cmocka_unit_test(failures_are_attributed_to_the_right_side),
         cmocka_unit_test(a_sampled_request_has_a_span),
         cmocka_unit_test(the_ingress_reports_a_request_without_a_response),
+        cmocka_unit_test(the_ingress_reports_a_direct_request),
         cmocka_unit_test(unrelated_lines_are_skipped),
     };
 

@@ -83,6 +83,9 @@ static void a_request_that_the_ingress_logs_again_counts_once(void **state)
     assert_int_equal(s->stats.ingress.errors, 4);
     note_line(&m, unconnected, 3001);
     assert_int_equal(s->stats.ingress.errors, 4);
+    note_line(&m, "web web 01ARZ3NDEKTSV4RRFFQ69G5FAV 503 SC 2 - us 0 1 _in |-", 4000);
+    note_line(&m, unanswered, 4001); /* another request, since a direct one has a single line */
+    assert_int_equal(s->stats.ingress.errors, 6);
     mesh_deinit(&m);
 }
 
@@ -203,6 +206,21 @@ static void lines_that_were_lost_count(void **state)
                                           .log_seq = numbers[i]},
                         1000);
     assert_int_equal(s->stats.requests, 9);
+    mesh_deinit(&m);
+}
+
+static void direct_requests_have_their_own_sequence(void **state)
+{
+    (void)state;
+    struct mesh m = {0};
+    struct mesh_service *s = begin(&m, 1, BALANCING_ADAPTIVE);
+
+    note_line(&m, "web web - 200 -- 0 9 us 0 50 _in", 1000);
+    note_line(&m, "web web - 200 -- 0 9 us 0 1 _in |-", 1000);
+    note_line(&m, "web web - 200 -- 0 9 us 0 51 _in", 1000);
+    note_line(&m, "web web - 200 -- 0 9 us 0 4 _in |-", 1000);
+    assert_int_equal(s->stats.requests, 6);
+    assert_int_equal(s->stats.missing, 2);
     mesh_deinit(&m);
 }
 
@@ -486,6 +504,7 @@ int main(void)
         cmocka_unit_test(failing_canary_is_withdrawn),
         cmocka_unit_test(few_errors_suffice_at_low_traffic),
         cmocka_unit_test(lines_that_were_lost_count),
+        cmocka_unit_test(direct_requests_have_their_own_sequence),
         cmocka_unit_test(retries_have_a_budget),
         cmocka_unit_test(when_most_fail_all_get_requests),
         cmocka_unit_test(last_endpoint_is_never_ejected),

@@ -133,6 +133,25 @@ static void only_what_traefik_exposes_gets_routes(void **state)
         STACK PROXY(FLAGS("'--providers.docker.constraints=Label(`zone`,`public`)'")) SITE));
 }
 
+#define PORT(name, text)                                                                           \
+    ROUTER(name ".service=" name)                                                                  \
+    "    - traefik.http.services." name ".loadbalancer.server." text "\n"
+#define TWO_PORTS(scheme)                                                                          \
+    STACK SITE PORT("a", "port=80") ROUTER("b.rule=Host(`b.example`)")                             \
+        PORT("b", "port=90") "    - traefik.http.services.b.loadbalancer.server.scheme=" scheme    \
+                             "\n"
+
+static void a_service_may_have_an_http_and_an_h2c_port(void **state)
+{
+    (void)state;
+    const struct tree *routes = translate(TWO_PORTS("h2c"));
+
+    assert_true(tree_is(tree_find(l.project.model, "services.app.x-kith"), "mesh", "grpc"));
+    assert_true(tree_is(routes->items[0], "protocol", "http"));
+    assert_null(tree_get(routes->items[1], "protocol"));
+    refuse(TWO_PORTS("https"), "https for all ports");
+}
+
 static void a_router_without_tls_serves_no_https(void **state)
 {
     (void)state;
@@ -307,6 +326,7 @@ int main(void)
         cmocka_unit_test(the_proxy_is_left_out_but_its_settings_apply),
         cmocka_unit_test(every_source_of_static_configuration_protects),
         cmocka_unit_test(only_what_traefik_exposes_gets_routes),
+        cmocka_unit_test(a_service_may_have_an_http_and_an_h2c_port),
         cmocka_unit_test(a_router_without_tls_serves_no_https),
         cmocka_unit_test(the_printed_model_has_the_routes),
         cmocka_unit_test(the_setting_supplies_what_the_file_lacks),
