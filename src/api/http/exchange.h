@@ -171,15 +171,16 @@ struct exchange {
     enum bearer_problem token_problem; /* why the token is invalid */
     bool non_kith_token;               /* the token is unknown and lacks Kith's prefix */
     bool unfiltered; /* do not filter the peer's reply by permission: only the handler sees it */
-    bool handles_failed;        /* the reply callback also gets a `failed` response */
-    bool is_local;              /* the client is on this host */
-    bool from_container;        /* on a private network of this host; never is_local */
-    bool secure;                /* over TLS */
-    bool wants_upgrade;         /* requests a WebSocket upgrade */
-    bool cross_site;            /* the browser marked the request as cross-site */
-    bool consul;                /* below /v1: use Consul's error format */
-    bool uses_etag;             /* below /api and /ui */
-    struct bytes session;       /* session cookie (session.h); empty: none */
+    bool handles_failed;  /* the reply callback also gets a `failed` response */
+    bool is_local;        /* the client is on this host */
+    bool from_container;  /* on a private network of this host; never is_local */
+    bool is_tunnelled;    /* through the encrypted connection of `kith dashboard`; never is_local */
+    bool secure;          /* over TLS */
+    bool wants_upgrade;   /* requests a WebSocket upgrade */
+    bool cross_site;      /* the browser marked the request as cross-site */
+    bool consul;          /* below /v1: use Consul's error format */
+    bool uses_etag;       /* below /api and /ui */
+    struct bytes session; /* session cookie (session.h); empty: none */
     struct bytes session_key;   /* from SESSION_KEY_HEADER; empty: none */
     struct bytes unknown_host;  /* the Host header if allowed_hosts.h rejects it, otherwise empty */
     struct bytes if_none_match; /* empty: none */

@@ -11,6 +11,7 @@
 #include "client/libkith/mapper.h"
 #include "daemon/actor_message.h"
 #include "daemon/store/lookup_read.h"
+#include "daemon/supervise/execs.h"
 #include "lib/base/hlc.h"
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
@@ -149,6 +150,9 @@ static int open_server(struct http *h, struct buf *why)
     h->server = server_new(&h->server_config);
     for (size_t i = 0; i < h->config->addresses_n && !bad; i++)
         bad = server_listen(h->server, h->config->addresses[i], why);
+    /* Without a token, every stream would be an administrator's. */
+    if (!bad && h->config->token.len)
+        bad = server_listen_for_tunnels(h->server, h->config->data, EXECS_HTTP_SOCKET, why);
     return bad;
 }
 

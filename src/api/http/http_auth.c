@@ -197,7 +197,7 @@ bool http_auth_may_sign_in(struct exchange *x)
 {
     if (x->cross_site)
         response_error(x, 403, "not_allowed", "cross-site sign-in is not allowed");
-    else if (!x->is_local && !x->secure)
+    else if (!x->is_local && !x->secure && !x->is_tunnelled)
         response_error(
             x, 403, "not_allowed",
             "signing in from another host requires TLS: the token would cross the network "
@@ -240,7 +240,8 @@ int http_auth_admit(struct exchange *x)
     }
     if ((change || x->wants_upgrade) && x->cross_site)
         return refuse_request(x, "cross-site changes and streams are not allowed");
-    if (change && x->hub->token.len && !x->is_local && !x->from_container && !x->secure)
+    if (change && x->hub->token.len && !x->is_local && !x->from_container && !x->secure &&
+        !x->is_tunnelled)
         return refuse_request(x, "changes from another host require TLS: the token would cross the "
                                  "network unencrypted. In a container, use http://" NAMES_HOST_API
                                  ":" PORT_TEXT(PORT_HTTP_API));

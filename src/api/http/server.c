@@ -407,6 +407,8 @@ void server_free(struct server *s)
             MHD_run(s->listeners[i].daemon); /* flush the final responses */
         MHD_stop_daemon(s->listeners[i].daemon);
     }
+    if (s->tunnel.daemon)
+        close(s->tunnel.fd);
     callers_deinit(&s->callers);
     replies_free(s->replies);
     close(s->disconnect_fd);

@@ -60,6 +60,11 @@ const char *server_strip_scheme(const char *address);
  * 0, or 1 with the reason in *why. */
 int server_listen(struct server *s, const char *address, struct buf *why);
 
+/* Adds the Unix socket `name` in a directory, for streams that the daemon has received encrypted. Their clients count
+ * as remote. Call after the last server_listen(). Returns 0, or 1 with the reason in *why. */
+int server_listen_for_tunnels(struct server *s, const char *directory, const char *name,
+                              struct buf *why);
+
 /* Call after adding all listeners. The event loop then repeatedly waits for an event or server_deadline(), and calls
  * server_run(). */
 void server_add_to_pollset(struct server *s, struct pollset *p);

@@ -198,7 +198,9 @@ static void read_client(struct server_request *req, const char *method)
     const struct sockaddr *client = connection_info_client(req->connection);
 
     req->x.client = client;
-    req->x.is_local = client && listen_is_local_client(client, connection_info_fd(req->connection));
+    req->x.is_tunnelled = connection_info_daemon(req->connection) == req->server->tunnel.daemon;
+    req->x.is_local = !req->x.is_tunnelled && client &&
+                      listen_is_local_client(client, connection_info_fd(req->connection));
     req->x.from_container =
         connection_info_daemon(req->connection) == req->server->containers.daemon ||
         (!req->x.is_local && is_in_block(req->x.client, req->server->containers.block));

@@ -86,12 +86,19 @@ struct container_listener {
     struct pollset_item item;
 };
 
+struct tunnel_listener {
+    struct MHD_Daemon *daemon; /* one of server.listeners; NULL: `fd` is not open */
+    int fd;
+    struct pollset_item item;
+};
+
 struct server {
     const struct server_config *config;
     struct hub *hub;
-    struct listener listeners[SERVER_ADDRESSES_MAX + 1];
+    struct listener listeners[SERVER_ADDRESSES_MAX + 2];
     unsigned listeners_n;
     struct container_listener containers;
+    struct tunnel_listener tunnel;
     unsigned parked_max;
     int disconnect_fd; /* epoll of suspended connections, to detect disconnects */
     struct pollset_item disconnect_item;

@@ -4,11 +4,15 @@
 #include "lib/base/default_ports.h"
 #include "lib/os/listen.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 unsigned server_connection_limit(void)
@@ -135,11 +139,55 @@ int server_listen_for_containers(struct server *s, uint32_t block, struct buf *w
     return 0;
 }
 
+/* The client's address is unknown. It becomes 0.0.0.0, which is neither this host nor a container. */
+static void accept_tunnel(void *arg)
+{
+    const struct tunnel_listener *t = arg;
+    const struct sockaddr_in from = {.sin_family = AF_INET};
+    int fd = accept4(t->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+    if (fd >= 0) /* closes `fd` on failure */
+        (void)MHD_add_connection(t->daemon, fd, (const struct sockaddr *)&from, sizeof(from));
+}
+
+/* Binds through the directory's descriptor, because sun_path is short. */
+static bool listen_in(int fd, int dir, const char *name)
+{
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+
+    snprintf(at.sun_path, sizeof(at.sun_path), "/proc/self/fd/%d/%s", dir, name);
+    (void)unlinkat(dir, name, 0);
+    return bind(fd, (struct sockaddr *)&at, sizeof(at)) == 0 && fchmodat(dir, name, 0600, 0) == 0 &&
+           listen(fd, LISTEN_BACKLOG) == 0;
+}
+
+int server_listen_for_tunnels(struct server *s, const char *directory, const char *name,
+                              struct buf *why)
+{
+    int dir = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int fd = dir < 0 ? -1 : socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const struct listener *l = NULL;
+
+    if (fd >= 0 && listen_in(fd, dir, name))
+        l = add_listener(s, /* fd= */ -1, name, why);
+    else
+        buf_printf(why, "cannot listen on %s/%s: %s", directory, name, strerror(errno));
+    if (l)
+        s->tunnel = (struct tunnel_listener){.daemon = l->daemon, .fd = fd};
+    else if (fd >= 0)
+        close(fd);
+    if (dir >= 0)
+        close(dir);
+    return !l;
+}
+
 void server_add_to_pollset(struct server *s, struct pollset *p)
 {
     for (unsigned i = 0; i < s->listeners_n; i++)
         pollset_add_fd(p, &s->listeners[i].item, s->listeners[i].epoll_fd, /* on_ready= */ NULL,
                        /* arg= */ NULL);
+    if (s->tunnel.daemon)
+        pollset_add_fd(p, &s->tunnel.item, s->tunnel.fd, accept_tunnel, &s->tunnel);
     pollset_add_fd(p, &s->disconnect_item, s->disconnect_fd, /* on_ready= */ NULL, /* arg= */ NULL);
     pollset_add_fd(p, &s->sockets.item, s->sockets.epoll_fd, /* on_ready= */ NULL, /* arg= */ NULL);
 }
@@ -149,6 +197,7 @@ void server_remove_from_pollset(struct server *s)
     for (unsigned i = 0; i < s->listeners_n; i++)
         pollset_remove(&s->listeners[i].item);
     close_container_socket(&s->containers);
+    pollset_remove(&s->tunnel.item);
     pollset_remove(&s->disconnect_item);
     pollset_remove(&s->sockets.item);
 }

@@ -95,7 +95,7 @@ static void write_session(struct exchange *x, struct bytes key)
     json_put_bool(out, "needed", x->hub->token.len > 0);
     json_put_bool(out, "signed_in", trusted);
     json_put_bool(out, "reads", trusted || x->is_local);
-    json_put_bool(out, "possible", x->is_local || x->secure);
+    json_put_bool(out, "possible", x->is_local || x->secure || x->is_tunnelled);
     json_put_string(out, "name", x->hub->name);
     json_put_string(out, "version", x->hub->version);
     json_put_bool(

@@ -58,7 +58,8 @@ static bool read_request(struct exchange *x, struct exec *ret)
 /* Returns why the request is invalid, or NULL. */
 static const char *complete_request(struct exec *request)
 {
-    if (request->profile_ms || request->daemon || request->connect || request->attach)
+    if (request->profile_ms || request->daemon || request->connect || request->attach ||
+        request->dashboard)
         return "this route only runs programs";
     if (!ulid_is_zero(&request->session))
         return NULL;

@@ -2,6 +2,7 @@
 
 #include "api/oidc/fetch.h"
 #include "client/admin/browser.h"
+#include "client/connection/exec_session.h"
 #include "client/connection/operator_dir.h"
 #include "client/connection/port_forward.h"
 #include "client/libkith/address.h"
@@ -9,6 +10,7 @@
 #include "core/auth/rolebook.h"
 #include "core/wire/gen/access.h"
 #include "daemon/store/identity.h"
+#include "lib/os/spawn.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -16,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define TOKEN_US        (8 * KITH_HOUR)
@@ -24,6 +27,7 @@
 struct dashboard_session {
     struct connection *conn;
     struct ssh_session tunnel; /* fd -1: none */
+    pid_t forwarder;           /* carries the connections without ssh; 0: none */
     struct buf url, token, page_path;
     struct buf accessor; /* of the token to revoke; empty: none was created */
 };
@@ -35,21 +39,48 @@ static void on_interrupt(int number)
     interrupted = number;
 }
 
+/* Sets the URL. Returns the socket, or -1 after reporting an error. */
+static int listen_locally(struct dashboard_session *s, uint16_t *port)
+{
+    int fd = port_forward_listen(port);
+
+    if (fd < 0) { /* a local daemon or another tunnel has that port */
+        *port = 0;
+        fd = port_forward_listen(port);
+    }
+    if (fd < 0)
+        kith_failed("cannot listen on 127.0.0.1: %s", strerror(errno));
+    buf_printf(&s->url, "http://127.0.0.1:%u", *port);
+    return fd;
+}
+
+static int start_forwarder(struct dashboard_session *s, uint16_t local)
+{
+    int listener = exec_check_http(s->conn) ? -1 : listen_locally(s, &local);
+
+    if (listener < 0)
+        return KITH_FAILED;
+    connection_close(s->conn); /* it would not survive fork() */
+    s->forwarder = spawn_fork(SIGTERM);
+    if (s->forwarder == 0)
+        _exit(port_forward_serve(s->conn, listener, /* instance= */ NULL, /* port= */ 0));
+    int status =
+        s->forwarder < 0 ? kith_failed("cannot start a process: %s", strerror(errno)) : KITH_DONE;
+
+    close(listener);
+    return status;
+}
+
 static int open_tunnel(struct dashboard_session *s, uint16_t local, uint16_t remote)
 {
     struct buf why = {0};
-    int probe = port_forward_listen(&local), status = KITH_DONE;
+    int probe = listen_locally(s, &local), status = KITH_DONE;
 
-    if (probe < 0) { /* a local daemon or another tunnel has that port */
-        local = 0;
-        probe = port_forward_listen(&local);
-    }
     if (probe < 0)
-        return kith_failed("cannot listen on 127.0.0.1: %s", strerror(errno));
+        return KITH_FAILED;
     close(probe);
     if (!ssh_listen(&s->tunnel, s->conn->ssh_host, local, remote, &why))
         status = kith_failed("cannot open the tunnel: %s", buf_cstr(&why));
-    buf_printf(&s->url, "http://127.0.0.1:%u", local);
     buf_deinit(&why);
     return status;
 }
@@ -68,9 +99,7 @@ static int reach_host(struct dashboard_session *s, const struct dashboard_option
         return open_tunnel(s, options->local_port, options->remote_port);
     connection_addresses(s->conn, addresses);
     if (*addresses[0] && *addresses[0] != '/' && !address_ipc_path(addresses[0]))
-        return kith_failed(
-            "%s is not reached over ssh: add -a ssh://HOST, or give the https:// URL of a host",
-            addresses[0]);
+        return start_forwarder(s, options->local_port);
     buf_printf(&s->url, "http://127.0.0.1:%u", options->remote_port);
     return KITH_DONE;
 }
@@ -155,7 +184,7 @@ static int sign_browser_in(struct dashboard_session *s)
     return KITH_DONE;
 }
 
-static int await_end(const struct dashboard_session *s)
+static int await_end(struct dashboard_session *s)
 {
     kith_time until_us = clock_wall_us() + TOKEN_US;
     struct pollfd tunnel = {.fd = s->tunnel.fd, .events = POLLIN};
@@ -163,6 +192,10 @@ static int await_end(const struct dashboard_session *s)
     while (!interrupted) {
         if (poll(&tunnel, 1, 1000) > 0 && !interrupted)
             return kith_failed("ssh has closed the tunnel");
+        if (s->forwarder > 0 && !interrupted && waitpid(s->forwarder, NULL, WNOHANG) > 0) {
+            s->forwarder = 0;
+            return kith_failed("the tunnel has closed");
+        }
         if (s->accessor.len && clock_wall_us() > until_us)
             return kith_failed("the session has expired: run `kith dashboard` again");
     }
@@ -190,6 +223,8 @@ static int close_session(struct dashboard_session *s)
         unlink(buf_cstr(&s->page_path));
     if (s->tunnel.fd >= 0)
         ssh_abort(&s->tunnel, /* errors= */ NULL);
+    if (s->forwarder > 0 && kill(s->forwarder, SIGTERM) == 0)
+        (void)spawn_wait(s->forwarder);
     int status = s->accessor.len ? revoke_token(s) : KITH_DONE;
 
     keys_wipe(s->token.data, s->token.len);

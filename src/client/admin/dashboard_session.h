@@ -3,7 +3,7 @@
 /*
  * `kith dashboard`: reaches a host's HTTP port, creates a token, signs the browser in with a ticket for it
  * (api/ui/tickets.h), and revokes the token at the end. A user who is logged in with a token keeps that one, because
- * creating tokens needs `grant`.
+ * creating tokens needs `grant`. Without ssh, the cluster's own connection carries the browser's.
  */
 #include "client/connection/connection.h"
 

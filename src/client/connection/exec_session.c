@@ -398,14 +398,35 @@ int exec_piped(struct connection *conn, const char *instance, const char *const 
     return status;
 }
 
+static struct exec make_http_request(void)
+{
+    return (struct exec){.instance = bytes_str("kithd"),
+                         .session = connection_new_id(),
+                         .daemon = true,
+                         .dashboard = true};
+}
+
+int exec_check_http(struct connection *conn)
+{
+    struct exec request = make_http_request();
+    int status;
+
+    request.cancel = true;
+    if (!connection_request(conn, WIRE_EXEC, &request, WIRE_EXEC_RESPONSE, &status))
+        kith_progress("a host of version 0.4.0 or older needs -a ssh://HOST, or its https:// URL");
+    return status;
+}
+
 int exec_connect(struct connection *conn, const char *instance, uint16_t port)
 {
     struct exec_client *c = mem_alloc(sizeof(*c));
     int status = KITH_DONE;
 
     *c = (struct exec_client){.conn = conn, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
-    c->request = (struct exec){
-        .instance = bytes_str(instance), .session = connection_new_id(), .connect = port};
+    c->request = instance ? (struct exec){.instance = bytes_str(instance),
+                                          .session = connection_new_id(),
+                                          .connect = port}
+                          : make_http_request();
     signal(SIGINT, on_interrupt);
     signal(SIGTERM, on_interrupt);
     while (relay_once(c, &status))

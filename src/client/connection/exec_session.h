@@ -37,7 +37,11 @@ typedef int exec_wait_fn(void *arg);
 int exec_attach(struct connection *conn, const char *instance, enum exec_terminal terminal,
                 exec_wait_fn *waiting, void *arg);
 
-/* Connects standard input and output to a TCP port of the instance. It handles SIGINT and SIGTERM. */
+/* Connects standard input and output to a TCP port of the instance or, if that is NULL, to the host's HTTP server.
+ * It handles SIGINT and SIGTERM. */
 int exec_connect(struct connection *conn, const char *instance, uint16_t port);
+
+/* Tries whether the host connects to its HTTP server, and reports it if not. */
+int exec_check_http(struct connection *conn);
 
 #endif

@@ -9,7 +9,8 @@ bool port_forward_parse(const char *text, uint16_t *ret_local, uint16_t *ret_rem
 /* Listens on 127.0.0.1. If *port is 0, it is set to a free one. Returns the socket, or -1 with errno. */
 int port_forward_listen(uint16_t *port);
 
-/* Forwards each connection in a child process of its own. Returns only after a failure, which has been reported. */
+/* Forwards each connection in a child process of its own, with exec_connect(). Returns only after a failure, which has
+ * been reported. */
 int port_forward_serve(struct connection *conn, int listener, const char *instance, uint16_t port);
 
 #endif

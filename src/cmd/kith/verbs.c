@@ -138,9 +138,9 @@ static const struct verb verbs[] = {
      "PROBLEM names the hosts on which a port does not answer, and the cause.\n", "kith ports",
      kith_ports},
     {"dashboard", "[[LOCAL:]PORT | URL]", 0, 1, 0, "open the dashboard in your browser",
-     "Opens an ssh tunnel if the cluster is reached over ssh, and signs you in with a token in your name.\n"
-     "The token lasts 8 hours, and is revoked when you interrupt the command. After `kith login`, your own\n"
-     "token is used. PORT is the host's HTTP port, by default 5486. A host's https:// URL needs no tunnel.\n",
+     "Opens a tunnel, with or without ssh, and signs you in with a token in your name. The token lasts 8\n"
+     "hours, and is revoked when you interrupt the command. After `kith login`, your own token is used.\n"
+     "PORT is the HTTP port that ssh reaches, by default 5486. A host's https:// URL needs no tunnel.\n",
      "kith dashboard", kith_dashboard},
     {"forward", "SERVICE[/SLOT] [LOCAL:]PORT", 2, 2, F(STACK),
      "forward a local port to a port of an instance",

@@ -1,6 +1,7 @@
 #include "daemon/supervise/execs.h"
 
 #include "daemon/actor_message.h"
+#include "daemon/mesh/proxy_socket.h"
 #include "daemon/supervise/launcher.h"
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
@@ -13,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -45,7 +47,7 @@ struct session {
     uint64_t pending_request; /* the poll that awaits a response; 0: none */
     kith_time respond_by_us, last_poll_us;
     char target[EXEC_INSTANCE_MAX + 1]; /* as the first request has named it */
-    bool targets_daemon;
+    bool targets_daemon, is_dashboard;
 };
 
 struct execs {
@@ -73,6 +75,8 @@ static void close_output(struct output_stream *o)
 static void close_input(struct session *ses)
 {
     pollset_remove(&ses->in_item);
+    if (ses->in_fd >= 0 && ses->is_dashboard) /* the output keeps the socket open */
+        shutdown(ses->in_fd, SHUT_WR);
     if (ses->in_fd >= 0)
         close(ses->in_fd);
     ses->in_fd = -1;
@@ -324,6 +328,34 @@ static const char *start_program(struct session *ses, const struct effect_exec *
     return NULL;
 }
 
+/* Returns NULL, or an error message. */
+static const char *connect_to_http(struct session *ses)
+{
+    unsigned count = 0;
+
+    for (const struct session *other = ses->execs->first; other != NULL; other = other->next)
+        count += other->is_dashboard && !other->is_reported;
+    if (count >= EXECS_DASHBOARD_MAX)
+        return "too many connections of `kith dashboard` to this host";
+    int fd = proxy_socket_open(ses->execs->config.data, EXECS_HTTP_SOCKET);
+    struct stdio_ends ends = {.parent = {fd, fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 3), -1}};
+
+    if (ends.parent[1] < 0) {
+        close_all(ends.parent);
+        return "this host serves no HTTP, or runs with --insecure";
+    }
+    ses->process.pidfd = -1;
+    ses->has_exited = true; /* so the session ends with its output */
+    watch_stdio(ses, &ends);
+    return NULL;
+}
+
+static bool starts_session(const struct exec *req)
+{
+    return req->argv_n > 0 || req->command != NULL || req->profile_ms != 0 || req->connect != 0 ||
+           req->attach || (req->dashboard && ulid_is_zero(&req->node));
+}
+
 static struct session *find_session(const struct execs *ex, const struct ulid *id)
 {
     struct session *ses = ex->first;
@@ -355,13 +387,11 @@ static struct session *open_session(struct execs *ex, const struct effect_exec *
                                     const struct exec *req, struct arena *mem)
 {
     struct session *ses = find_session(ex, &req->session);
-    const char *why = req->argv_n == 0 && req->command == NULL && req->profile_ms == 0 &&
-                              req->connect == 0 && !req->attach
-                          ? "that program has ended"
-                          : NULL;
+    const char *why = starts_session(req) ? NULL : "that program has ended";
     /* Permissions are checked for the target that a request names, so the id alone must not suffice. */
     if (ses != NULL &&
-        (!bytes_equal_str(req->instance, ses->target) || req->daemon != ses->targets_daemon)) {
+        (!bytes_equal_str(req->instance, ses->target) || req->daemon != ses->targets_daemon ||
+         req->dashboard != ses->is_dashboard)) {
         send_error(ex, e->request, "name the instance as the session's first request did");
         return NULL;
     }
@@ -375,7 +405,8 @@ static struct session *open_session(struct execs *ex, const struct effect_exec *
         ses->out[0].fd = ses->out[1].fd = -1;
         snprintf(ses->target, sizeof ses->target, BYTES_FMT, BYTES_ARG(req->instance));
         ses->targets_daemon = req->daemon;
-        why = start_program(ses, e, req, mem);
+        ses->is_dashboard = req->dashboard;
+        why = req->dashboard ? connect_to_http(ses) : start_program(ses, e, req, mem);
     }
     if (why != NULL) {
         send_error(ex, e->request, why);

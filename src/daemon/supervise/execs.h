@@ -5,6 +5,9 @@
  * its input and receives the new output (message exec). A lost response can be repeated, because output is kept until
  * the next request acknowledges it. Lost input can be repeated too, because its offset counts from the start.
  *
+ * A session of `kith dashboard` has no program, but a connection to EXECS_HTTP_SOCKET. Every token may open those, so
+ * they have a limit of their own.
+ *
  * Part of the process actor: single-threaded and non-blocking.
  */
 #include "core/wire/effect.h"
@@ -16,6 +19,9 @@
 #define EXECS_BUFFER_MAX (256u << 10)   /* bytes of unacknowledged output at which reading pauses */
 #define EXECS_WAIT_US    (5 * KITH_SEC) /* the longest that a poll is held open */
 #define EXECS_IDLE_US    (30 * KITH_SEC) /* a session without a poll for this long is closed */
+
+#define EXECS_HTTP_SOCKET   "http.sock" /* in the data directory */
+#define EXECS_DASHBOARD_MAX 64
 
 struct execs;
 

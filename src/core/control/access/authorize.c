@@ -398,6 +398,7 @@ static void close_exec_session(const struct admission *adm, const struct exec *r
                                          .session = request->session,
                                          .cancel = true,
                                          .daemon = request->daemon,
+                                         .dashboard = request->dashboard,
                                          .node = request->node});
     end.payload = buf_bytes(&payload);
     end.route = 0; /* discard any pending output */

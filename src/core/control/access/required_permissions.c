@@ -343,6 +343,8 @@ static void exec(struct needs *n, const void *request)
 {
     const struct exec *r = request;
 
+    if (r->dashboard) /* the HTTP server checks the token of each request in the stream */
+        return;
     if (r->daemon) /* a permission on a service that happens to be named kithd must not suffice */
         NEED_ALL(RUN, AGENT);
     else

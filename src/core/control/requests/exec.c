@@ -61,6 +61,23 @@ static bool route_exec(struct host_queries *r, struct context *c, struct turn *t
     return host_query_route_instance(r, c, t, in, query, request->instance, WIRE_EXEC);
 }
 
+/* It needs no permission, so it must do nothing else. It is never forwarded, because an older host would take it for
+ * a request of a profile's session. */
+static void connect_to_http(struct host_queries *r, struct context *c, struct turn *t,
+                            const struct incoming *in, struct host_query *query,
+                            const struct exec *request)
+{
+    if (!request->daemon || !bytes_equal_str(request->instance, "kithd") || request->argv_n ||
+        request->command || request->profile_ms || request->connect || request->attach ||
+        request->rows)
+        host_query_fail(t, query, FAIL_CODE_BAD_REQUEST,
+                        "dashboard: it runs no program, and needs the target kithd");
+    else if (!ulid_is_zero(&request->node) && !ulid_equal(&request->node, &c->self))
+        host_query_fail(t, query, FAIL_CODE_NOT_FOUND, "the connection was made to another host");
+    else
+        exec_locally(r, c, t, query, in->payload);
+}
+
 void exec_on_request(struct host_queries *r, struct context *c, struct turn *t,
                      const struct incoming *in, bool forwarded)
 {
@@ -71,6 +88,8 @@ void exec_on_request(struct host_queries *r, struct context *c, struct turn *t,
 
     if (exec_decode(&request, in->payload, &mem, &err))
         host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else if (request.dashboard)
+        connect_to_http(r, c, t, in, &query, &request);
     else if (request.daemon &&
              (request.argv_n || request.command || request.connect || request.attach ||
               !bytes_starts(request.instance, bytes_str("kithd"))))

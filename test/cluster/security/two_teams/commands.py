@@ -1,6 +1,7 @@
 """What team A tries with commands, and the other ways by which a specification gets in. Each function in STEPS gets the Teams."""
 import base64
 import contextlib
+import http.client
 import http.server
 import json
 import os
@@ -270,7 +271,47 @@ def artifacts_reach_no_local_port(teams):
             expect("%s with a proxy: %s" % (url, done.stderr), (refusal in done.stderr, file.read_text()), wanted)
 
 
+@contextlib.contextmanager
+def tunnelled_dashboard(teams, who):
+    """Runs `kith dashboard` without ssh. Yields a function for requests through its tunnel, and its ticket."""
+    env = {**os.environ, "KITH_DIR": teams.cluster.operator, "BROWSER": "true", **({"KITH_TOKEN": teams.tokens[who]} if who else {})}
+    with subprocess.Popen([teams.cluster.program("kith"), "-a", "tcp://%s:5488" % teams.peer.addr, "dashboard", "0:5486"], env=env,
+                          stderr=subprocess.PIPE, text=True) as command:
+        def request(method, path, body=None, headers=None):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", int(port), timeout=60)) as connection:
+                connection.request(method, path, body, headers or {})
+                response = connection.getresponse()
+                return response.status, response.read().decode(), response.getheader("Set-Cookie", "").partition(";")[0]
+
+        try:
+            expect_in("the first line", "signs you in", command.stderr.readline())
+            port, ticket = re.search(r":(\d+)/ui/#token=(\S+)", command.stderr.readline()).groups()
+            yield request, ticket
+        finally:
+            command.terminate()
+        expect("the status after " + command.stderr.read(), command.wait(), 0)
+
+
+def the_dashboard_tunnel_grants_nothing(teams):
+    """It has no anonymous view, although it ends on the host. A session has the roles of its token or key."""
+    teams.applies("a", {"service": "a-tunnel", **SLEEP})
+    for who in ("a", None):
+        with tunnelled_dashboard(teams, who) as (request, ticket):
+            for path in ("/api/v1/services", "/v1/catalog/services", "/metrics"):
+                expect("a guest's " + path, request("GET", path)[0] in (401, 403), True)
+            status, body, cookie = request("POST", "/ui/session", ticket)
+            expect("signing in: " + body, status, 200)
+            session = {"Cookie": cookie, "X-Kith-Session-Key": json.loads(body)["key"]}
+            services = [service["name"] for service in json.loads(request("GET", "/api/v1/services", headers=session)[1])]
+            expect("the services of A and B", ("a-tunnel" in services, "b-shop" in services), (True, not who))
+            if who:
+                expect("a change of B", request("DELETE", "/api/v1/services/b-shop", headers=session)[0] in (403, 404), True)
+            else:
+                expect("a change", request("DELETE", "/api/v1/services/a-tunnel", headers=session)[0] // 100, 2)
+    expect_not_in("the tokens", "kith dashboard", teams.must(None, "token", "list", "-o", "json"))
+
+
 STEPS = [commands_on_b, artifacts_reach_no_local_port, forward_reaches_only_own_ports, other_ways_in, a_tag_never_becomes_a_service_of_b,
          needs_do_not_hold_b, names_move_and_are_shared_within_a_team, wildcards_and_certificates_stay_with_their_team,
          variables_stay_with_their_team, logs_stay_with_their_team, backups_stay_with_their_team,
-         exec_sessions_stay_with_their_team]
+         exec_sessions_stay_with_their_team, the_dashboard_tunnel_grants_nothing]

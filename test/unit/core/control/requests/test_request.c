@@ -177,6 +177,31 @@ static void test_a_request_that_names_a_host_starts_nothing(void **state)
     world_free(w);
 }
 
+/* It needs no permission. */
+static void test_a_request_for_the_dashboard_starts_nothing_else(void **state)
+{
+    (void)state;
+    struct world *w = shop();
+    struct bytes argv[] = {bytes_str("true")}, own = bytes_str("kithd");
+    struct exec all[] = {{.instance = own, .daemon = true, .argv = argv, .argv_n = 1},
+                         {.instance = own, .daemon = true, .profile_ms = 100},
+                         {.instance = own, .daemon = true, .connect = 22},
+                         {.instance = own, .daemon = true, .attach = true},
+                         {.instance = own, .daemon = true, .node = w->nodes[1].id},
+                         {.instance = bytes_str("kithd/b"), .daemon = true},
+                         {.instance = bytes_str("redis")}};
+
+    for (size_t k = 0; k < sizeof all / sizeof *all; k++) {
+        all[k].dashboard = true;
+        all[k].session.b[0] = 1;
+        assert_null(world_question(w, 0, WIRE_EXEC, &all[k]));
+        assert_true(
+            world_refused(w, ulid_is_zero(&all[k].node) ? "it runs no program" : "another host"));
+    }
+    assert_int_equal(w->nodes[0].control->pending_reads.count, 0);
+    world_free(w);
+}
+
 static void expect_failure(struct world *w, const char *what, const char *expected)
 {
     const struct context *c = &w->nodes[0].control->context;
@@ -520,6 +545,7 @@ int main(void)
         cmocka_unit_test(test_every_host_finds_a_process_throughout_a_move),
         cmocka_unit_test(test_a_session_stays_on_its_host_when_its_name_becomes_ambiguous),
         cmocka_unit_test(test_a_request_that_names_a_host_starts_nothing),
+        cmocka_unit_test(test_a_request_for_the_dashboard_starts_nothing_else),
         cmocka_unit_test(test_an_unreachable_host_is_named_as_the_reason),
         cmocka_unit_test(test_unknown_name_error_lists_the_alternatives),
         cmocka_unit_test(test_services_and_instances),
