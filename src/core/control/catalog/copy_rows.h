@@ -58,7 +58,7 @@ bool copy_has_diverged(const struct volume *v, const struct copy_snapshot *copy,
 /* Like copy_row_of(), but caps the time of a snapshot outside that history at the start of the current generation. */
 struct copy_row copy_row_clamped(const struct state *state, const struct ulid *node,
                                  const struct volume *v, struct arena *mem);
-/* Returns whether the snapshot predates the last restore. `home` is the row of the set's home. */
+/* Returns whether the snapshot predates the last restore or import. `home` is the row of the set's home. */
 static inline bool copy_is_before_restore(const struct copy_row *home,
                                           const struct copy_snapshot *snapshot)
 {

@@ -3,6 +3,7 @@
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/catalog/standbys.h"
 #include "core/control/catalog/sync_status.h"
 #include "core/control/catalog/volume_sizes.h"
@@ -260,6 +261,8 @@ struct lost_writes copy_status_find_loss(const struct catalog *c, const struct t
 
     loss.generation = v->pool.generation;
     loss.node = v->home;
+    if (copy_is_before_restore(&home, &copy)) /* it lacks data that are older than itself */
+        loss.from_ms = 0;
     if (sync_status_is_lossless(c, v, standby) ||
         (has_last_pass(c, v, &home) && ulid_equal(&copy.id, &home.snapshot.id)))
         loss.from_ms = loss.until_ms;
@@ -320,7 +323,7 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
     if (!copy_is_in_history(v, &copy) && !has_never_served)
         return "the newest copy is from before the last failover";
     if (copy_is_before_restore(&home, &copy))
-        return "no standby has the restored data yet";
+        return "no standby has the imported or restored data yet";
     if (home.final_failed ||
         (home.snapshot.final && ulid_equal(&home.snapshot.generation, &v->pool.generation) &&
          !ulid_equal(&home.snapshot.id, &copy.id)))
@@ -328,15 +331,21 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
     return NULL;
 }
 
-static bool has_active_service(const struct catalog *c, const struct volume *v, struct arena *mem)
+/* Returns NULL if a service would use the volume on another host. */
+static const char *explain_unneeded(const struct catalog *c, const struct volume *v,
+                                    struct arena *mem)
 {
     struct volume_group group = volumes_group(c, v->name, mem);
+    const char *why = "no running service needs it, and its host may have newer data";
 
     for (uint32_t k = 0; k < group.services_n; k++) {
-        if (service_is_active(c, group.services[k]))
-            return true;
+        if (!service_is_active(c, group.services[k]))
+            continue;
+        if (!stack_holds_cover(c->state, target_spec(c, group.services[k])))
+            return NULL;
+        why = "its stack is moving from or to Docker";
     }
-    return false;
+    return why;
 }
 
 const char *copy_status_why_no_handover(const struct catalog *c, const struct turn *t,
@@ -368,9 +377,7 @@ const char *copy_status_why_no_handover(const struct catalog *c, const struct tu
     if (lease && lease->row.covers_restart && !node_is_alive(c, &v->home) &&
         !lost_hosts_is_unreachable(c->lost_hosts, &v->home))
         return "kithd was stopped on its host, which has newer data: start it again";
-    return has_active_service(c, v, mem)
-               ? NULL
-               : "no running service needs it, and its host may have newer data";
+    return explain_unneeded(c, v, mem);
 }
 
 static const char *explain_unprotected(const struct catalog *c, const struct volume *v,
@@ -399,15 +406,26 @@ static bool is_host_working(const struct catalog *c, const struct turn *t, const
     return node_is_alive(c, node) && !copy_row_of(t->state, node, &v->pool.set, mem).error.len;
 }
 
-bool copy_status_awaits_first(const struct catalog *c, const struct turn *t, const struct volume *v,
-                              struct arena *mem)
+static bool has_useful_copy(const struct catalog *c, const struct turn *t, const struct volume *v,
+                            struct arena *mem)
 {
     struct ulid best;
 
+    if (!copy_status_find_best(c, t, v, &best))
+        return false;
+    struct copy_row home = copy_row_of(t->state, &v->home, &v->pool.set, mem),
+                    standby = copy_row_of(t->state, &best, &v->pool.set, mem);
+
+    return !copy_is_before_restore(&home, &standby.snapshot);
+}
+
+bool copy_status_awaits_first(const struct catalog *c, const struct turn *t, const struct volume *v,
+                              struct arena *mem)
+{
     if (sync_status_is_admitting(c, v, mem) && is_host_working(c, t, v, &v->home, mem))
         return true;
     if (!ulid_is_zero(&v->pool.base) || !is_host_working(c, t, v, &v->home, mem) ||
-        copy_status_find_best(c, t, v, &best))
+        has_useful_copy(c, t, v, mem))
         return false;
     for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
         if (is_host_working(c, t, v, &v->pool.standbys[k], mem))

@@ -7,7 +7,7 @@
 #define HASH_LEN sizeof(uint64_t)
 
 /* A name is too long for the keys of this table, and one hash too short. */
-static struct backup_key make_key(struct bytes stack)
+struct backup_key stack_holds_key(struct bytes stack)
 {
     struct backup_key key = {.b = {BACKUP_KEY_STACK_HOLD}, .len = 1 + 3 * HASH_LEN};
     uint64_t hash = hash64(stack);
@@ -32,7 +32,7 @@ struct stack_hold_row stack_holds_get(const struct state *state, struct bytes st
 
     if (!stack.len || !has_any_hold(state))
         return (struct stack_hold_row){0};
-    struct backup_key key = make_key(stack);
+    struct backup_key key = stack_holds_key(stack);
 
     return state_get_into(state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), &row) &&
                    stack_hold_row_decode(&hold, row.value, /* mem= */ NULL, &err) == 0 &&
@@ -43,7 +43,7 @@ struct stack_hold_row stack_holds_get(const struct state *state, struct bytes st
 
 int stack_holds_put(struct state *state, const struct stack_hold_row *hold)
 {
-    struct backup_key key = make_key(hold->stack);
+    struct backup_key key = stack_holds_key(hold->stack);
     struct buf value = {0};
 
     if (hold->hold == STACK_HOLD_NONE)
@@ -66,6 +66,24 @@ bool stack_holds_is_row(const struct row *row)
 bool stack_holds_cover(const struct state *state, const struct service_spec *spec)
 {
     return spec && stack_holds_get(state, spec->stack.name).hold != STACK_HOLD_NONE;
+}
+
+bool stack_holds_is_importing(const struct catalog *c, struct bytes volume)
+{
+    if (!has_any_hold(c->state))
+        return false;
+    struct arena mem = {0};
+    struct volume_group group = volumes_group(c, volume, &mem);
+    const struct volume *v = volumes_find(&c->volumes, volume);
+    bool found = v && stack_holds_get(c->state, v->stack).hold == STACK_HOLD_IMPORTING;
+
+    for (uint32_t k = 0; k < group.services_n; k++) {
+        const struct service_spec *spec = target_spec(c, group.services[k]);
+
+        found |= spec && stack_holds_get(c->state, spec->stack.name).hold == STACK_HOLD_IMPORTING;
+    }
+    arena_deinit(&mem);
+    return found;
 }
 
 const char *stack_holds_wait_reason(const struct state *state, const struct service_spec *spec)
@@ -109,7 +127,7 @@ const char *stack_holds_stop_reason(const struct catalog *c, const struct servic
 
 kith_time stack_holds_last_stopped_us(const struct turn *t, struct bytes stack)
 {
-    struct backup_key key = make_key(stack);
+    struct backup_key key = stack_holds_key(stack);
     const struct row *row = state_first_any(t->state, TABLE_ID_BACKUP, bytes_of(key.b, key.len));
     enum stack_hold hold = stack_holds_get(t->state, stack).hold;
 

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/snapshot_rows.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/placement/host_fit.h"
 #include "core/control/placement/host_select.h"
@@ -280,6 +281,8 @@ static enum blocker find_storage_blocker(const struct subject *x, const struct p
     if (service_count_running(x->catalog, x->service) &&
         start_order_awaits_conversion(x->catalog, spec))
         return BLOCKER_CONVERSION;
+    if (stack_holds_cover(x->turn->state, spec)) /* the clients of an import would wait too */
+        return BLOCKER_NONE;
     const struct volume *v =
         spec->copies && spec->copies->count ? snapshot_volume_of(x->catalog, spec) : NULL;
 

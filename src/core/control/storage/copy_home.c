@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
@@ -25,6 +26,7 @@ struct set_ctx {
     struct ulid *volumes; /* excludes switching volumes, whose location is unknown */
     uint32_t volumes_n;
     bool mounted, switching;
+    bool filling; /* something other than its services is writing its contents */
     /* A data directory that has been replaced, and so has a different path. */
     const struct volume *renamed_dir;
     int64_t now_ms;
@@ -48,10 +50,12 @@ static struct set_ctx make_set_ctx(struct volume_ctx *w, const struct volume *fi
         ctx.mounted |= volume_mounts_in_use(w->instances, v->name);
         if (volume_is_directory(v->name) && !volume_directory_is_current(v->name))
             ctx.renamed_dir = v;
+        ctx.filling |= v->incoming.len || v->state == VOLUME_STATE_CREATING;
         ctx.switching |= v->state == VOLUME_STATE_SWITCHING;
         if (v->state != VOLUME_STATE_SWITCHING && ctx.volumes_n < COPY_SNAPSHOT_VOLUMES_MAX_ITEMS)
             ctx.volumes[ctx.volumes_n++] = v->id;
     }
+    ctx.filling |= !ctx.mounted && stack_holds_is_importing(&w->context->catalog, first->name);
     return ctx;
 }
 
@@ -119,6 +123,15 @@ _Static_assert(
     POOL_ORDER_KEEP_MAX_ITEMS >= 3 * (VOLUME_POOL_STANDBYS_MAX_ITEMS + 2) + REPLICA_PARENTS_MAX,
     "an order keeps the snapshots of the home, its standbys, the target of a move and a standby cluster");
 
+/* Marks every snapshot so far as outdated. Otherwise a failover would silently undo a restore or an import. */
+static void outdate_snapshots(const struct set_ctx *ctx)
+{
+    struct copy_row row = read_row(ctx, &ctx->first->home);
+
+    row.restored = turn_ulid(ctx->w->turn);
+    pool_ops_write_row(ctx->w, &ctx->first->pool.set, &row);
+}
+
 static void take_snapshot(const struct set_ctx *ctx, struct task *task)
 {
     const struct volume *v = ctx->first;
@@ -151,6 +164,8 @@ static void take_snapshot(const struct set_ctx *ctx, struct task *task)
     if (!ulid_is_zero(&v->target))
         keep_snapshots_for(ctx, &v->target, keep, &order.keep_n);
     pool_ops_start_task(ctx->w, task, &order, /* from= */ NULL);
+    if (ctx->filling) /* such a pass only shortens the first one with complete data */
+        outdate_snapshots(ctx);
 }
 
 static bool is_being_restored(const struct set_ctx *ctx)
@@ -166,17 +181,13 @@ static bool is_being_restored(const struct set_ctx *ctx)
     return found && lock->mode == DATA_LOCK_REPLACE && !lock->labelled;
 }
 
-/* Marks the existing copies as outdated. Otherwise a failover would silently undo the restore. */
-static void outdate_copies(const struct set_ctx *ctx)
+static void outdate_copies_once(const struct set_ctx *ctx)
 {
     struct task *marker = get_task(ctx, TASK_RESTORE_MARKER, &ctx->first->pool.generation);
-    struct copy_row row = read_row(ctx, &ctx->first->home);
 
-    if (marker->state == TASK_DONE)
-        return;
+    if (marker->state != TASK_DONE)
+        outdate_snapshots(ctx);
     marker->state = TASK_DONE;
-    row.restored = turn_ulid(ctx->w->turn);
-    pool_ops_write_row(ctx->w, &ctx->first->pool.set, &row);
 }
 
 /* The last writes of a service that has stopped need not wait for the interval. */
@@ -220,7 +231,7 @@ static void snapshot_regularly(const struct set_ctx *ctx)
     /* Use the short interval if a move is under way, the writers have just stopped, a copy is damaged, or the last
      * snapshot predates a freeze, a restore, a session or the request for a takeover, or lacks a volume. */
     bool is_awaited = ctx->first->state == VOLUME_STATE_COPYING ||
-                      copy_is_before_restore(&own, &own.snapshot) ||
+                      (!ctx->filling && copy_is_before_restore(&own, &own.snapshot)) ||
                       (policy->interval_ms && has_become_idle(ctx, task)) ||
                       own.snapshot.time_ms < own.frozen_ms ||
                       ulid_compare(&own.snapshot.id, &ctx->realm.handover) < 0 ||
@@ -228,6 +239,8 @@ static void snapshot_regularly(const struct set_ctx *ctx)
                       copy_verify_awaits_snapshot(ctx->w, ctx->first, &own.snapshot.id) ||
                       !copy_is_complete(ctx->w->draft.base, ctx->first, &own.snapshot);
 
+    if (ctx->filling)
+        interval_us = kith_time_min(interval_us, COPY_FILL_INTERVAL);
     if (is_awaited)
         interval_us = kith_time_min(interval_us, COPY_MOVE_INTERVAL);
     if (ctx->first->state == VOLUME_STATE_COPYING)
@@ -279,8 +292,8 @@ static bool take_snapshots(const struct set_ctx *ctx)
     bool stopping = (c->leaving && c->pool_access.handover_ended) || c->halting;
     bool stopped = ctx->first->state == VOLUME_STATE_STOPPED;
 
-    if (is_being_restored(ctx))
-        outdate_copies(ctx);
+    if (ctx->filling || is_being_restored(ctx))
+        outdate_copies_once(ctx);
     if (stopped)
         snapshot_once(ctx, copy_home_move_task(ctx->w, ctx->first));
     if (stopped || ctx->switching || c->data_lock.mode == DATA_LOCK_REPLACE)

@@ -7,10 +7,14 @@
  *
  * The home opens the set in its storage pool, takes snapshots, chooses the standbys, and enables or disables automatic
  * failover. On shutdown, it takes a final snapshot after the writers have stopped.
+ *
+ * A snapshot that has begun before the end of a restore, an import, a clone or a sync of files is outdated. It is not
+ * promoted automatically, and the next one follows at once.
  */
 #include "core/control/storage/volume_ctx.h"
 
 #define COPY_MOVE_INTERVAL (1 * KITH_SEC) /* snapshot interval while the set is about to move */
+#define COPY_FILL_INTERVAL (5 * KITH_SEC) /* the longest one while an import fills the set */
 /* Time without a writer before an extra snapshot, so that a mere restart triggers none. */
 #define COPY_IDLE_DELAY (1 * KITH_SEC)
 /* Interval without standbys or without changes, where a pass only deletes leftovers. */
