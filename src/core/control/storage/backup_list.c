@@ -80,6 +80,8 @@ static struct bytes message_of(struct listing *l, const struct service *s,
 
     if (is_restore_pending(l, s, scope, status))
         return bytes_str("a restore waits for its host, and expires after a minute");
+    if (!node_is_alive(&l->c->catalog, &scope->node))
+        return bytes_str("the host with its data is down");
     if (fault.len)
         return wire_text_clip(fault, BACKUP_INFO_MESSAGE_MAX);
 
