@@ -112,6 +112,11 @@ static kith_time volume_expiry_us(const struct context *c, const struct volume *
     return c->pool_access.fencing_token <= v->pool.term ? c->pool_access.lease_until_us : EXPIRED;
 }
 
+bool fencing_may_have_lost(const struct context *c, const struct turn *t, const struct volume *v)
+{
+    return v->pool.fencing == VOLUME_FENCING_ON && t->boot_us >= volume_expiry_us(c, v);
+}
+
 const char *fencing_wait_reason(const struct context *c, const struct turn *t,
                                 const struct local_instance *i, const struct volume *v)
 {

@@ -24,6 +24,8 @@ struct context;
 bool fencing_applies(const struct context *c, const struct local_instance *i);
 /* Whether this host has opened the volume's pool generation. Always true for a volume outside the pool. */
 bool fencing_is_pool_open(const struct context *c, const struct volume *v);
+/* Whether the volume fails over automatically, and this host cannot rule out that it has. */
+bool fencing_may_have_lost(const struct context *c, const struct turn *t, const struct volume *v);
 /* Whether a fault keeps this host from writing to the volume (storage/copy_withdrawal.h). */
 bool fencing_is_withdrawn(const struct context *c, const struct volume *v);
 /* Whether the instance runs or is about to run under the write lease, and cannot be frozen. */
