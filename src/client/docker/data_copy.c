@@ -45,24 +45,29 @@ static bool copy_file(struct pass *p, const char *from, const char *to, bool liv
            backup_job_fail(&p->job, "%s", subprocess_reason(&rsync, &p->job.mem));
 }
 
-static bool copy_directory(struct pass *p, struct data_copy *copy, bool live)
+static bool copy_directory(struct pass *p, struct data_copy *copy, bool live, struct arena *mem)
 {
     int64_t began_s = local_copy_stamp();
+    struct buf directories = {0};
     struct local_copy_pass pass = {.job = &p->job,
                                    .live = live,
                                    .strict = !live,
                                    .reflinks = !copy->lacks_reflinks,
                                    .patches = !live && copy->lacks_reflinks,
                                    .since_s = copy->since_s,
+                                   .directories = &directories,
+                                   .known = copy->directories,
                                    .reserve = check_space,
                                    .arg = p};
+    bool ok = local_copy_directory(&pass, copy->from, copy->to);
 
-    if (!local_copy_directory(&pass, copy->from, copy->to))
-        return false;
     copy->lacks_reflinks = !pass.reflinks;
-    if (live && !pass.partial)
+    if (ok && live && !pass.partial) {
         copy->since_s = began_s;
-    return true;
+        copy->directories = arena_bytes(mem, buf_bytes(&directories));
+    }
+    buf_deinit(&directories);
+    return ok;
 }
 
 int data_copy_run(struct data_copy *copy, const char *from, const char *to, bool live,
@@ -78,9 +83,9 @@ int data_copy_run(struct data_copy *copy, const char *from, const char *to, bool
     struct pass p = {
         .directory =
             S_ISDIR(st.st_mode) ? to : arena_printf(mem, "%.*s", (int)(strrchr(to, '/') - to), to)};
-    bool ok =
-        (S_ISDIR(st.st_mode) ? copy_directory(&p, copy, live) : copy_file(&p, real, to, live)) &&
-        backup_job_sync(&p.job, p.directory);
+    bool ok = (S_ISDIR(st.st_mode) ? copy_directory(&p, copy, live, mem)
+                                   : copy_file(&p, real, to, live)) &&
+              backup_job_sync(&p.job, p.directory);
     int status = ok ? KITH_DONE : kith_failed("%s: %s", from, buf_cstr(&p.job.why));
 
     buf_deinit(&p.job.why);

@@ -9,7 +9,8 @@
 struct data_copy {         /* valid when zeroed */
     const char *from, *to; /* of the latest pass */
     int64_t since_s;
-    bool lacks_reflinks; /* then the last pass writes only the changed blocks of large files */
+    struct bytes directories; /* at that time */
+    bool lacks_reflinks;      /* then the last pass writes only the changed blocks of large files */
 };
 
 /* Makes `to` equal to `from`, on disk. Both are directories, or `from` is a regular file. During a `live` pass the

@@ -63,9 +63,8 @@ static int run_compose(struct docker_session *s, const char *const *compose, con
 
 static int survey_engine(struct docker_session *s, struct docker_survey *ret)
 {
-    return docker_survey_read(ret, &s->engine)
-               ? KITH_DONE
-               : kith_failed("Docker does not respond: %s", s->engine.why);
+    return docker_survey_read(ret, &s->engine) ? KITH_DONE
+                                               : docker_session_fail_no_engine(s, s->engine.why);
 }
 
 /* ---- after the commit ---- */
@@ -86,12 +85,13 @@ static int check_containers(struct docker_session *s)
     return KITH_DONE;
 }
 
+/* A host that is cut off keeps the hold, which the others might otherwise lose before they hear of the removal. */
 static int complete_export(struct docker_session *s, const char *const *compose)
 {
     kith_progress("starting Docker's containers");
-    if (docker_session_set_hold(s, STACK_HOLD_EXPORTED) ||
-        run_compose(s, compose, "up", "--detach") || check_containers(s) ||
+    if (run_compose(s, compose, "up", "--detach") || check_containers(s) ||
         docker_session_remove_services(s, /* purge= */ false) ||
+        docker_session_set_hold(s, STACK_HOLD_EXPORTED) ||
         docker_session_set_hold(s, STACK_HOLD_NONE))
         return KITH_FAILED;
     kith_progress("%s now runs in Docker, from %s", s->stack, get_directory(s));
@@ -147,6 +147,12 @@ static int abandon_docker(struct docker_session *s, bool force)
     return docker_session_delete_journal(s);
 }
 
+/* The hold precedes the commit, so it decides only if the journal is gone. */
+static bool may_have_started(const struct docker_session *s, enum stack_hold hold)
+{
+    return is_committed(s) || (hold == STACK_HOLD_EXPORTED && !get_directory(s));
+}
+
 static int read_hold(struct docker_session *s, enum stack_hold *ret)
 {
     if (docker_session_get_hold(s, ret) != KITH_DONE)
@@ -168,7 +174,7 @@ static int cancel_export(struct docker_session *s, bool force)
         kith_progress("no export of %s is in progress", s->stack);
         return KITH_DONE;
     }
-    if (hold == STACK_HOLD_EXPORTED ? abandon_docker(s, force) : undo_export(s, hold))
+    if (may_have_started(s, hold) ? abandon_docker(s, force) : undo_export(s, hold))
         return KITH_FAILED;
     kith_progress("%s stays in Kith", s->stack);
     return KITH_DONE;
@@ -313,8 +319,15 @@ static int find_running(struct docker_session *s, const struct stack_info *stack
                                WIRE_INSTANCES, &status);
 
         for (uint32_t k = 0; all && k < all->instances_n; k++) {
-            if (instance_state_has_process(all->instances[k].state))
-                *ret = stack->services[i].service;
+            const struct instance_info *instance = &all->instances[k];
+
+            if (!instance_state_has_process(instance->state))
+                continue;
+            *ret = stack->services[i].service;
+            if (instance->node_state == MEMBER_STATE_DEAD)
+                return kith_failed(BYTES_FMT " may still run on " BYTES_FMT
+                                             ", which is unreachable",
+                                   BYTES_ARG(*ret), BYTES_ARG(instance->node_name));
         }
     }
     return status;
@@ -362,7 +375,7 @@ static int move_stack(struct exported_project *p, const struct stack_info *stack
         copy_all(p, /* live= */ true) || stop_stack(s, stack) || check_same_release(s, stack))
         return KITH_FAILED;
     kith_progress("copying the last changes");
-    if (copy_all(p, /* live= */ false) != KITH_DONE)
+    if (copy_all(p, /* live= */ false) || docker_session_set_hold(s, STACK_HOLD_EXPORTED))
         return KITH_FAILED;
     json_object_set_new(s->journal, "committed", json_true());
     return docker_session_write_journal(s) ? KITH_FAILED : complete_export(s, compose);
@@ -427,7 +440,7 @@ static int resume_or_export(struct docker_session *s, const struct docker_export
         kith_progress("%s is exported already, to %s", s->stack, get_directory(s));
         return KITH_DONE;
     }
-    if (hold == STACK_HOLD_EXPORTED)
+    if (hold && may_have_started(s, hold))
         return abandon_docker(s, /* force= */ false);
     if (is_committed(s) ? docker_session_delete_journal(s) : undo_export(s, hold))
         return KITH_FAILED;

@@ -3,6 +3,7 @@
 #include "client/admin/volume_changes.h"
 #include "client/connection/wait.h"
 #include "client/deploy/local_project.h"
+#include "client/diagnose/tcp_probe.h"
 #include "client/docker/data_copy.h"
 #include "client/docker/docker_mounts.h"
 #include "client/docker/docker_rehearsal.h"
@@ -23,6 +24,7 @@
 #define POLL_US      20000
 #define COPY_TRIES   3
 #define POOL_WAIT_US (60 * KITH_SEC)
+#define COPY_WAIT_MS 120000
 
 static bool is_rehearsal(const struct docker_import *i)
 {
@@ -60,13 +62,14 @@ static int fail_no_project(const struct docker_project *p)
                             p->name, names);
 }
 
-static int survey_engine(struct docker_project *p)
+static int survey_engine(struct docker_import *i)
 {
+    struct docker_project *p = i->project;
     char rsync[PATH_MAX];
 
     p->is_surveyed = docker_survey_read(&p->survey, &p->engine);
     if (!p->is_surveyed)
-        return kith_failed("Docker does not respond, so nothing was changed: %s", p->engine.why);
+        return docker_session_fail_no_engine(&i->session, p->engine.why);
     if (!p->survey.is_local)
         return kith_failed("`docker` uses the engine of another machine: run this command there");
     if (!spawn_find_program(rsync, sizeof(rsync), "rsync"))
@@ -106,8 +109,7 @@ static int check_stack(struct docker_import *i, bool *ret_is_done)
     enum docker_return_result earlier;
     struct stack_info stack;
 
-    if (recover_attempt(i, &earlier) || docker_session_get_stack(s, &stack) ||
-        survey_engine(i->project))
+    if (recover_attempt(i, &earlier) || docker_session_get_stack(s, &stack) || survey_engine(i))
         return KITH_FAILED;
     *ret_is_done = stack.services_n && earlier == DOCKER_COMMITTED && !runs_in_docker(i->project);
     if (*ret_is_done)
@@ -296,6 +298,7 @@ static int begin_journal(struct docker_import *i, const struct translated *servi
         p->conn, WIRE_GET_VARIABLES, &(struct get_variables){bytes_str(i->session.stack)},
         WIRE_VARIABLE_LIST, &status);
 
+    json_object_set_new(i->session.journal, "project", json_string(p->name));
     json_object_set_new(i->session.journal, "volumes", volumes);
     if (!stored)
         return status;
@@ -426,20 +429,29 @@ static int survey_again(struct docker_project *p, bool must_be_stopped)
     return KITH_DONE;
 }
 
+static struct docker_ports select_ports(const struct docker_container *c,
+                                        bool (*has)(int, uint16_t), struct arena *mem)
+{
+    struct docker_ports found = {.items =
+                                     arena_array(mem, c->exposed.count + 1, sizeof(*found.items))};
+
+    for (uint32_t k = 0; c->pid && k < c->exposed.count; k++) {
+        if (has(c->pid, c->exposed.items[k]))
+            found.items[found.count++] = c->exposed.items[k];
+    }
+    return found;
+}
+
 static void record_listeners(struct docker_import *i)
 {
     const struct docker_project *p = i->project;
 
     i->switched = p->survey;
     i->listening = arena_array(p->engine.mem, p->survey.count + 1, sizeof(*i->listening));
+    i->open = arena_array(p->engine.mem, p->survey.count + 1, sizeof(*i->open));
     DOCKER_MEMBERS_FOREACH (c, p) {
-        struct docker_ports *found = &i->listening[c - p->survey.containers];
-
-        found->items = arena_array(p->engine.mem, c->exposed.count + 1, sizeof(*found->items));
-        for (uint32_t k = 0; c->pid && k < c->exposed.count; k++) {
-            if (listeners_have(c->pid, c->exposed.items[k]))
-                found->items[found->count++] = c->exposed.items[k];
-        }
+        i->listening[c - p->survey.containers] = select_ports(c, listeners_have, p->engine.mem);
+        i->open[c - p->survey.containers] = select_ports(c, listeners_are_open, p->engine.mem);
     }
 }
 
@@ -587,9 +599,10 @@ int docker_import_switch(struct docker_import *i, const struct translated *servi
 
 /* ---- the commit ---- */
 
-/* Stores a port that Docker's container listened on and an instance of this host does not, or 0. */
+/* Stores a port that Docker's container listened on and an instance does not, or 0. The sockets of another host are
+ * not visible, so its instances get a connection to the ports in `open`. */
 static int find_silent_port(struct docker_session *s, const struct service_spec *spec,
-                            struct docker_ports wanted, uint16_t *ret)
+                            struct docker_ports wanted, struct docker_ports open, uint16_t *ret)
 {
     int status;
     const struct instances *all =
@@ -599,10 +612,17 @@ static int find_silent_port(struct docker_session *s, const struct service_spec 
     *ret = all && !all->instances_n ? wanted.items[0] : 0;
     for (uint32_t n = 0; all && n < all->instances_n; n++) {
         const struct instance_info *instance = &all->instances[n];
+        bool is_local = ulid_equal(&instance->node, &s->node);
 
-        for (uint32_t k = 0; k < wanted.count && ulid_equal(&instance->node, &s->node); k++) {
+        for (uint32_t k = 0; is_local && k < wanted.count; k++) {
             if (!instance->pid || !listeners_have((int)instance->pid, wanted.items[k]))
                 *ret = wanted.items[k];
+        }
+        for (uint32_t k = 0;
+             !is_local && spec->network.mode == NETWORK_MODE_PRIVATE && k < open.count; k++) {
+            if (!tcp_probe_accepts(bytes_str(arena_printf(
+                    s->conn->mem, BYTES_FMT ":%u", BYTES_ARG(instance->addr), open.items[k]))))
+                *ret = open.items[k];
         }
     }
     return status;
@@ -619,7 +639,8 @@ static int await_listeners(struct docker_import *i, const struct service_spec *s
         if (!wanted.count || !spec->count || !bytes_equal_str(spec->stack.service, c->service))
             continue;
         for (;; usleep(POLL_US), arena_reset(i->session.conn->mem)) {
-            if (find_silent_port(&i->session, spec, wanted, &silent) != KITH_DONE)
+            if (find_silent_port(&i->session, spec, wanted, i->open[c - i->switched.containers],
+                                 &silent) != KITH_DONE)
                 return KITH_FAILED;
             if (!silent)
                 break;
@@ -631,6 +652,40 @@ static int await_listeners(struct docker_import *i, const struct service_spec *s
         }
     }
     return KITH_DONE;
+}
+
+static bool is_being_copied(const struct volume_info *v)
+{
+    for (uint32_t k = 0; v->problem.len && k < v->copies_n; k++) {
+        if (v->copies[k].up && !v->copies[k].error.len)
+            return true;
+    }
+    return false;
+}
+
+/* The import has committed, so a missing copy is only a warning. */
+static void await_protection(struct docker_import *i)
+{
+    struct connection *conn = i->session.conn;
+    kith_time until_us = clock_now_us() + connection_timeout_ms(conn, COPY_WAIT_MS) * KITH_MS;
+    bool has_waited = false;
+
+    for (const struct docker_data *d = i->project->data; d; d = d->next) {
+        const struct volume_info *v;
+        int status;
+
+        while ((v = volume_find(conn, d->volume, &status)) && is_being_copied(v) &&
+               clock_now_us() < until_us) {
+            if (!has_waited)
+                kith_progress("waiting until a standby has the imported data");
+            has_waited = true;
+            connection_pause();
+            arena_reset(conn->mem);
+        }
+        if (v && v->copies_wanted && v->problem.len)
+            kith_progress("warning: the volume " BYTES_FMT " is not protected yet: " BYTES_FMT,
+                          BYTES_ARG(v->name), BYTES_ARG(v->problem));
+    }
 }
 
 int docker_import_commit(struct docker_import *i, const struct translated *services)
@@ -645,10 +700,12 @@ int docker_import_commit(struct docker_import *i, const struct translated *servi
     }
     if (is_rehearsal(i))
         return KITH_DONE;
-    if (admit_clients(s) != KITH_DONE)
+    /* A host that has been cut off meanwhile returns to Docker, which needs no majority. */
+    if ((!i->commits_early && docker_session_set_hold(s, STACK_HOLD_VERIFYING)) || admit_clients(s))
         return KITH_FAILED;
     kith_progress("%s now runs in Kith, after %.1f s without clients", i->project->name,
                   (double)(clock_now_us() - i->stopped_us) / KITH_SEC);
+    await_protection(i);
     kith_progress(
         "note: Docker's containers and volumes remain, with the data of before the switch. Do not start them: "
         "`kith export docker %s` returns with the present data",

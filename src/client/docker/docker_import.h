@@ -29,6 +29,7 @@ struct docker_import {
     bool commits_early;             /* its clients cannot be held */
     struct docker_survey switched;  /* just before that */
     struct docker_ports *listening; /* for each of its containers */
+    struct docker_ports *open;      /* those of them that another host can reach */
 };
 
 /* Returns true in the process that is to run the deploy. Otherwise everything is over, with *ret_status. `stack` is

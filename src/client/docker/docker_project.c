@@ -150,13 +150,18 @@ static bool is_pinned_elsewhere(const struct service_spec *spec, struct bytes ho
 }
 
 /* An imported volume holds its service on this host. */
-static bool may_leave_host(const struct docker_project *p, const struct service_spec *spec)
+static bool has_imported_volume(const struct docker_project *p, const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
         if (docker_project_fills(p, &spec->container.mounts[k]))
-            return false;
+            return true;
     }
-    return !spec->every_host && !spec->require_n;
+    return false;
+}
+
+static bool may_leave_host(const struct docker_project *p, const struct service_spec *spec)
+{
+    return !has_imported_volume(p, spec) && !spec->every_host && !spec->require_n;
 }
 
 /* A deploy guesses the host of a path from its contents. An import knows it, also if the path is still empty. */
@@ -171,6 +176,11 @@ static int pin_to_engine(struct docker_project *p, struct translated *services)
         const char *name = arena_str(p->engine.mem, spec->stack.service);
 
         if (!path_placement_applies(spec)) {
+            if (has_imported_volume(p, spec) && is_pinned_elsewhere(spec, host->name))
+                failed_checks_add(&p->refusals,
+                                  "%s gets volumes on " BYTES_FMT
+                                  ", but its placement constraint names another host",
+                                  name, BYTES_ARG(host->name));
             if (spec->network.mode == NETWORK_MODE_HOST && may_leave_host(p, spec))
                 failed_checks_add(
                     &p->refusals,

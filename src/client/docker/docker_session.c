@@ -138,7 +138,7 @@ const char **docker_session_list(const struct docker_session *s, const char *key
 
 /* ---- opening ---- */
 
-static const char *find_data_directory(const char *socket, struct arena *mem)
+const char *docker_session_find_data(const char *socket, struct arena *mem)
 {
     struct config config = host_config_load(mem);
     const char *configured = host_checks_data_directory(&config, mem),
@@ -191,7 +191,7 @@ int docker_session_open(struct docker_session *ret, struct connection *conn, con
         return status;
     ret->node = host->id;
     ret->host = arena_str(mem, host->name);
-    ret->data = find_data_directory(docker_session_find_socket(conn), mem);
+    ret->data = docker_session_find_data(docker_session_find_socket(conn), mem);
     const char *directory = arena_printf(mem, "%s/transfers", ret->data);
 
     ret->journal_path = arena_printf(mem, "%s/%s.%s", directory, stack, kind);
@@ -202,6 +202,16 @@ void docker_session_close(struct docker_session *s)
 {
     json_decref(s->journal);
     s->journal = NULL;
+}
+
+int docker_session_fail_no_engine(const struct docker_session *s, const char *why)
+{
+    char path[PATH_MAX];
+
+    if (spawn_find_program(path, sizeof(path), "docker"))
+        return kith_failed("Docker does not respond on %s: %s", s->host, why);
+    return kith_failed("%s has no Docker: name the host that has it with -a ssh://USER@HOST",
+                       s->host);
 }
 
 /* ---- the child ---- */

@@ -31,6 +31,8 @@ struct docker_session {
 
 /* Returns the path of the daemon's socket, or NULL if the connection leads to another machine. */
 const char *docker_session_find_socket(const struct connection *conn);
+/* Returns the directory of the daemon with that socket. */
+const char *docker_session_find_data(const char *socket, struct arena *mem);
 
 /* If the connection is through ssh, runs `kith` with these NULL-terminated arguments on that host, and returns true
  * with its exit status. It also returns true after an error. */
@@ -48,6 +50,9 @@ void docker_session_close(struct docker_session *s);
  * status. From then on it ignores the signals of a terminal. */
 bool docker_session_fork(struct docker_session *s, int *ret_status);
 
+/* Reports that Docker does not respond, and what to do if it is on another host. */
+int docker_session_fail_no_engine(const struct docker_session *s, const char *why);
+
 int docker_session_write_journal(struct docker_session *s);
 int docker_session_delete_journal(struct docker_session *s);
 /* The strings of one of the journal's arrays, and then NULL. */
@@ -55,6 +60,8 @@ const char **docker_session_list(const struct docker_session *s, const char *key
 
 /* Fails if another host has set the hold. */
 int docker_session_get_hold(struct docker_session *s, enum stack_hold *ret);
+/* A step forward fails unless other hosts confirm it: all for STACK_HOLD_EXPORTING, and otherwise a majority. This host
+ * may have the hold even then. */
 int docker_session_set_hold(struct docker_session *s, enum stack_hold hold);
 
 /* *ret is in the session's arena, and zeroed if there is no such stack. */

@@ -372,13 +372,16 @@ static void add_secret_variables(struct exporter *e)
 static void report_losses(struct exporter *e, const struct tree *source)
 {
     const struct tree *key;
+    const struct tree *written = tree_get(tree_get(e->p->project.labelled, "services"), e->name);
+    bool has_labels = written && !tree_find(written, "x-kith.ingress");
 
-    TREE_EACH (key, tree_get(source, "x-kith"))
+    TREE_EACH (key, tree_get(written ? written : source, "x-kith"))
         kith_progress("warning: %s: Docker has nothing for x-kith.%s", e->name, key->key);
     for (uint32_t k = 0; k < ingress_names_count(&e->spec->mesh); k++)
         kith_progress("warning: %s: " BYTES_FMT
-                      " needs a proxy in Docker, and the ingress stops serving it",
-                      e->name, BYTES_ARG(ingress_names_get(&e->spec->mesh, k).host));
+                      " needs %s in Docker, and the ingress stops serving it",
+                      e->name, BYTES_ARG(ingress_names_get(&e->spec->mesh, k).host),
+                      has_labels ? "Traefik, whose labels it has again," : "a proxy");
 }
 
 static void export_service(struct exporter *e, const struct tree *source, const json_t *declared)
@@ -500,6 +503,57 @@ static int export_services(struct exported_project *p, const json_t *declared)
     return KITH_DONE;
 }
 
+static void restore_key(json_t *model, const json_t *written, const char *key)
+{
+    if (json_object_get(written, key))
+        json_object_set(model, key, json_object_get(written, key));
+}
+
+/* Docker refuses to start a project whose external network is missing. */
+static void restore_network(struct exported_project *p, const char *key, json_t *written)
+{
+    const char *name = json_string_value(json_object_get(written, "name"));
+    const char *argument[] = {name ? name : key, NULL};
+
+    if (docker_engine_run(&p->session->engine, DOCKER_QUERY_US,
+                          DOCKER_COMMAND("network", "inspect", "--"), argument))
+        json_object_set(json_object_get(p->model, "networks"), key, written);
+    else
+        kith_progress("warning: Docker has no network %s, so the project gets a private one, "
+                      "which Traefik cannot reach",
+                      argument[0]);
+}
+
+/* Undoes x-kith.traefik. The stack never had the Traefik service, so neither its image nor its data are here. */
+static void restore_traefik(struct exported_project *p)
+{
+    struct compose_project labelled = {.model = tree_copy(&p->c, p->project.labelled)};
+    json_t *written = compose_model_json(&labelled, p->c.mem), *item;
+    const char *name;
+
+    json_object_foreach(json_object_get(written, "services"), name, item)
+    {
+        json_t *service = json_object_get(json_object_get(p->model, "services"), name);
+
+        if (!service) {
+            kith_progress(
+                "warning: %s is left out, as it was in Kith: original/ has its definition", name);
+            continue;
+        }
+        restore_key(service, item, "labels");
+        restore_key(service, item, "deploy");
+    }
+    json_object_foreach(json_object_get(written, "networks"), name, item)
+    {
+        const json_t *network = json_object_get(json_object_get(p->model, "networks"), name);
+
+        if (network && json_is_true(json_object_get(item, "external")) &&
+            !json_object_get(network, "external"))
+            restore_network(p, name, item);
+    }
+    json_decref(written);
+}
+
 int exported_project_plan(struct exported_project *p, const struct stack_info *stack)
 {
     p->c.mem = p->session->engine.mem;
@@ -517,6 +571,8 @@ int exported_project_plan(struct exported_project *p, const struct stack_info *s
                               BYTES_ARG(stack->services[i].name));
     }
     p->model = compose_model_json(&p->project, p->c.mem);
+    if (p->project.labelled)
+        restore_traefik(p);
     json_t *declared = json_incref(json_object_get(p->model, "volumes"));
 
     json_object_del(p->model, "volumes");

@@ -6,5 +6,7 @@
 
 /* `pid` is any process of the container. False also if it has exited. */
 bool listeners_have(int pid, uint16_t port);
+/* The same, but only if it listens on all addresses, so that other machines can connect. */
+bool listeners_are_open(int pid, uint16_t port);
 
 #endif

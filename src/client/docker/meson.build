@@ -5,6 +5,7 @@ kith_docker = static_library(
     files(
         'data_copy.c',
         'docker_checks.c',
+        'docker_doctor.c',
         'docker_engine.c',
         'docker_export.c',
         'docker_images.c',

@@ -433,6 +433,8 @@ void normalize_project(struct compose_context *c, struct compose_project *projec
     TREE_EACH (service, tree_get(model, "services"))
         complete_service(c, project, service);
     project->notes = tree_new(c, TREE_MAP, model->at);
+    if (tree_find(model, "x-kith.traefik"))
+        project->labelled = tree_copy(c, model);
     if (!c->errors_n)
         traefik_rewrite_project(c, project);
     if (named.count && !c->errors_n)

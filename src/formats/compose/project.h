@@ -68,6 +68,7 @@ struct compose_project {
     const struct tree *stored;      /* as in the options */
     struct tree *model;             /* canonical, with the active services and their resources */
     const struct tree *proxy_model; /* that of x-kith.traefik.project, not normalized; or NULL */
+    const struct tree *labelled;    /* `model` before x-kith.traefik has rewritten it; or NULL */
     struct tree *inactive;          /* the other services, by name */
     const struct tree *enabled;     /* the services of the active profiles, whether named or not */
     struct tree *notes;             /* for the plan, as in translation.h */

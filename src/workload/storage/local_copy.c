@@ -1,5 +1,6 @@
 #include "workload/storage/local_copy.h"
 
+#include "lib/base/fnv.h"
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
@@ -154,13 +155,38 @@ static bool scan_file(struct local_copy_pass *p, int source, int copy, const cha
     return true;
 }
 
+static int compare_identities(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(uint64_t));
+}
+
+/* The identity is a hash of the names and inodes on its path. */
+static uint64_t identify_directory(uint64_t parent, const char *name, const struct stat *st)
+{
+    return fnv_add(fnv_add(parent, bytes_str(name)), bytes_of(&st->st_ino, sizeof(st->st_ino)));
+}
+
+/* Returns whether it was somewhere else during the last pass. */
+static bool record_directory(struct local_copy_pass *p, uint64_t identity)
+{
+    if (!p->directories)
+        return false;
+    buf_append(p->directories, &identity, sizeof(identity));
+    return !p->known.len || !bsearch(&identity, p->known.data, p->known.len / sizeof(identity),
+                                     sizeof(identity), compare_identities);
+}
+
 /* Closes both descriptors. Returns false with errno. Entries that vanish meanwhile are left to rsync. */
-static bool scan_directory(struct local_copy_pass *p, int source, int copy, unsigned depth)
+static bool scan_directory(struct local_copy_pass *p, int source, int copy, unsigned depth,
+                           uint64_t identity)
 {
     DIR *entries = source >= 0 && depth < DEPTH_MAX ? fdopendir(source) : NULL;
     bool ok = entries || (source < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP));
+    int64_t since_s = p->since_s;
     struct stat st;
 
+    if (record_directory(p, identity))
+        p->since_s = 0;
     errno = depth < DEPTH_MAX ? errno : ENAMETOOLONG;
     for (const struct dirent *e; ok && entries && (e = readdir(entries)) != NULL;) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
@@ -175,7 +201,7 @@ static bool scan_directory(struct local_copy_pass *p, int source, int copy, unsi
             int below = copy < 0 ? -1 : beneath_open(copy, e->d_name, DIRECTORY, BENEATH_NO_LINKS);
 
             ok = scan_directory(p, beneath_open(source, e->d_name, DIRECTORY, BENEATH_NO_LINKS),
-                                below, depth + 1);
+                                below, depth + 1, identify_directory(identity, e->d_name, &st));
         } else if (st.st_ctim.tv_sec >= p->since_s) {
             /* A snapshot may have a hard link to its copy. */
             ok = remove_stale_copy(copy, e->d_name);
@@ -183,6 +209,7 @@ static bool scan_directory(struct local_copy_pass *p, int source, int copy, unsi
     }
     int error = errno;
 
+    p->since_s = since_s;
     if (entries)
         closedir(entries);
     else if (source >= 0)
@@ -228,14 +255,18 @@ bool local_copy_directory(struct local_copy_pass *p, const char *path, const cha
     struct backup_job *job = p->job;
     int source = open(path, DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     int view = source >= 0 ? beneath_open_view(source) : -1;
-    bool ok = view >= 0;
+    struct stat st;
+    bool ok = view >= 0 && fstat(source, &st) == 0;
 
     p->bytes = 0;
     if (ok && p->reflinks)
         (void)mkdir(copy, 0700);
     if (ok)
         ok = scan_directory(p, source, open(copy, DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
-                            /* depth= */ 0);
+                            /* depth= */ 0, identify_directory(FNV_INITIAL, "", &st));
+    if (ok && p->directories)
+        qsort(p->directories->data, p->directories->len / sizeof(uint64_t), sizeof(uint64_t),
+              compare_identities);
     if (!ok)
         backup_job_fail(job, "cannot read %s: %s", path, strerror(errno));
     ok = ok && p->reserve(p->arg, p->bytes) && run_rsync(p, view, copy);

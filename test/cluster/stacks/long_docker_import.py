@@ -223,6 +223,7 @@ def bad_input(host):
     site = Site(host, "bad", {"volumes": ["driven:/driven"]}, volumes={"driven": {"external": True}}).up()
     started = host.docker("inspect", "--format={{.State.StartedAt}}", "bad-web-1")
     has(host.kith("import", "docker", "bad", status=1, DOCKER_HOST="unix://%s/absent" % host.directory), "Docker does not respond")
+    has(host.kith("import", "docker", "bad", status=1, PATH=str(host.programs)), "has no Docker", "-a ssh://")
     has(host.kith("import", "docker", "absent", status=1), "no container of the project absent", "bad")
     host.docker("run", "--detach", "--name=neighbour", "--network=bad_default", "--volume=bad_named:/shared", "bad:latest")
     (site.path / ".env").write_text("PASSWORD=other\n")
@@ -281,6 +282,43 @@ def import_volumes(host):
     site.remove()
 
 
+def behind_traefik(host):
+    """The export has the labels and the external network again. `kith doctor` notices the project in Docker only before it."""
+    host.docker("network", "create", "proxy")
+    labels = {"traefik.enable": "true", "traefik.docker.network": "proxy", "traefik.http.routers.cal.rule": "Host(`cal.example`)"}
+    site = Site(host, "cal", {"labels": labels, "networks": ["default", "proxy"]}, networks={"proxy": {"external": True}},
+                **{"x-kith": {"traefik": True}}).up()
+    host.kith("import", "docker", "cal")
+
+    def diagnose():
+        with host.start_kith("-a", host.peer.socket, "doctor") as process:
+            return process.stdout.read()
+
+    expect_not_in("the findings", "Docker runs", diagnose())
+    host.docker("run", "--detach", "--name=again", "--label=com.docker.compose.project=cal", "--label=com.docker.compose.service=web",
+                "--label=com.docker.compose.oneoff=False", "--label=com.docker.compose.config-hash=0", "cal:latest")
+    has(diagnose(), "Docker runs again, although its project has become the stack cal")
+    host.docker("rm", "--force", "again")
+    printed = host.kith("export", "docker", "cal")
+    has(printed, "cal.example needs Traefik")
+    expect_not_in("the output", "x-kith.ingress", printed)
+    container = json.loads(host.docker("inspect", "cal-web-1"))[0]
+    expect("labels", {key: value for key, value in container["Config"]["Labels"].items() if key.startswith("traefik.")}, labels)
+    expect("networks", sorted(container["NetworkSettings"]["Networks"]), ["cal_default", "proxy"])
+    expect_not_in("the findings", "Docker runs", diagnose())
+    site.remove()
+
+
+def swapped_directories(host):
+    """Two directories change places between the passes. Their files have the same names, sizes and times."""
+    swap = "trap 'cd /named; mv a c; mv b a; mv c b; exit 0' TERM; httpd -f -p 80 -h /srv & wait"
+    site = Site(host, "swap", {"command": ["sh", "-c", swap]}).up()
+    site.inside("sh", "-c", "cd /named; mkdir a b; echo a >a/f; echo b >b/f; touch -d '2020-01-01 00:00' a/f b/f; sleep 3")
+    host.kith("import", "docker", "swap")
+    expect("the files", site.inside("cat", "/named/a/f", "/named/b/f").split(), ["b", "a"])
+    site.remove()
+
+
 def through_ssh(host):
     """From another machine, the command runs on the host, and its arguments stay text."""
     (host.programs / "kith").symlink_to(host.cluster.program("kith"))
@@ -302,7 +340,8 @@ def through_ssh(host):
 
 def main():
     steps = {step.__name__: step for step in (round_trip, rehearsal_is_isolated, failure_returns_to_docker, cancelled, bad_input,
-                                              import_volumes, through_ssh, killed_import, killed_export)}
+                                              import_volumes, behind_traefik, swapped_directories, through_ssh, killed_import,
+                                              killed_export)}
     with DockerHost() as host:
         return story(*(functools.partial(steps[name], host) for name in sys.argv[1:] or steps), independent=True)
 

@@ -24,7 +24,7 @@ import app_images
 import images
 from cluster import Failed, Skipped, expect, report_crash, wait
 from drivers.docker_engine import DockerEngine
-from networked import NetworkedCluster, socket_in
+from networked import NetworkedCluster, inside, socket_in
 from proxied import provide_haproxy
 
 MOUNTS = ("named", "anonymous", "relative", "absolute")
@@ -44,11 +44,11 @@ def make_layer(files: dict[str, str]) -> bytes:
 
 
 class DockerHost(contextlib.ExitStack):
-    def __init__(self, mariadb: bool = False) -> None:
+    def __init__(self, mariadb: bool = False, hosts: int = 1) -> None:
         super().__init__()
         images.need("iptables", "rsync")
         self.layout = app_images.layout("mariadb") if mariadb else ""
-        self.cluster = NetworkedCluster(1)
+        self.cluster = NetworkedCluster(hosts)
         provide_haproxy(self.cluster.folder)
         self.peer = self.cluster.peers[0]
         self.directory = pathlib.Path(self.cluster.folder)
@@ -86,9 +86,11 @@ class DockerHost(contextlib.ExitStack):
         self.docker("import", "--change=VOLUME /anonymous", *IMAGE_SETTINGS, str(archive), tag)
 
     def start_kith(self, *words: str, cwd: pathlib.Path | None = None, **variables: str) -> "subprocess.Popen[str]":
-        """In a process group of its own, with its errors in its output."""
-        return subprocess.Popen([self.cluster.program("kith"), *words], cwd=cwd or self.directory, env={**self.env, **variables}, text=True,
-                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
+        """In the host's network and in a process group of its own, with its errors in its output."""
+        with inside(self.cluster.host(self.peer)):
+            return subprocess.Popen([self.cluster.program("kith"), *words], cwd=cwd or self.directory, env={**self.env, **variables},
+                                    text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                    start_new_session=True)
 
     def kith(self, *words: str, status: int = 0, cwd: pathlib.Path | None = None, **variables: str) -> str:
         process = self.start_kith(*words, cwd=cwd, **variables)

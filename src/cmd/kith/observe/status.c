@@ -3,6 +3,7 @@
 #include "client/diagnose/cluster_checks.h"
 #include "client/diagnose/host_checks.h"
 #include "client/diagnose/host_programs.h"
+#include "client/docker/docker_doctor.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
@@ -102,6 +103,8 @@ static void check_host(struct kith *k, struct findings *f, const struct config *
     host_check_disk(f, data);
     host_check_kernel(f);
     host_programs_check(f);
+    if (daemon)
+        docker_doctor_check(f, &k->conn);
 }
 
 static int test_cluster(struct kith *k)
