@@ -74,7 +74,7 @@ def find_release(version: str) -> str:
 
 def fetch_programs(sequence: Sequence, directory: Path) -> None:
     """For the steps that a sequence can do without. Each finds its programs in the directory, or is not applicable."""
-    for fetch, steps in ((docker_moves.fetch_engine, ("import-docker", "interrupted-import", "export-docker")),
+    for fetch, steps in ((docker_moves.fetch_engine, ("import-docker", "interrupted-import", "export-docker", "partitioned-export")),
                          (builds.fetch_builder, ("host-build",))):
         try:
             if any(map(sequence.has, steps)):

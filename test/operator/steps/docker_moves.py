@@ -17,7 +17,7 @@ from convergence import demand, persists
 from docker_lab import IMAGE_SETTINGS, SERVE, Visitor, make_layer
 from drivers.docker_engine import DockerEngine
 from servers import Server, children_of
-from steps.faults import settle
+from steps.faults import partition, repair, settle
 from steps.kinds import step
 from world import Broken, Outcome, World, require
 
@@ -171,19 +171,34 @@ class Wiki:
     def await_copies(self) -> None:
         demand(self.world, "no-recovery", "copies", persists(lambda: [row for row in self.list_volumes() if not row.get("copies")]))
 
-    def interrupt_import(self, line: str) -> None:
-        """Kills all processes of the command once it has printed the line."""
-        command = self.server.command(f"{self.server.build}/kith", "-a", f"{self.server.data}/kithd.sock", "import", "docker", STACK)
+    def disturb(self, line: str, fault: Callable[[int], None], verb: str, *words: str) -> None:
+        """Calls `fault` with the process group of the command once that has printed the line."""
+        command = self.server.command(f"{self.server.build}/kith", "-a", f"{self.server.data}/kithd.sock", verb, "docker", STACK, *words)
         with subprocess.Popen(command, env=self.world.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, start_new_session=True) as process:
             printed = ""
             for one in process.stdout or []:
                 printed += one
                 if line in one:
-                    os.killpg(process.pid, signal.SIGKILL)
-                    break
-        self.world.log(f"$ kith import docker {STACK}: killed\n{printed}")
-        demand(self.world, "failed", "import-docker", printed * (line not in printed))
+                    fault(process.pid)
+        self.world.log(f"$ kith {verb} docker {STACK}: disturbed\n{printed}")
+        demand(self.world, "failed", f"{verb}-docker", printed * (line not in printed))
+
+    def cut_off(self) -> None:
+        partition(self.world, self.server.name)
+
+    def await_failover(self, subject: str, acknowledged: set[int]) -> None:
+        """Another server gets the volumes with these writes. Then the partition ends, and later writes may be lost."""
+        def find_missing() -> str:
+            homes = {row["host"] for row in self.world.query("volumes", via=self.other) or [] if row["name"].startswith(f"{STACK}_")}
+            if self.server.name in homes:
+                return "the volumes have not failed over"
+            stored = self.world.execute(["exec", f"{STACK}-store", "--", "cat", "/named/writes"], self.other, 10)[1].split()
+            return "the new server lacks the imported writes" * bool(set(map(str, acknowledged)) - set(stored))
+
+        demand(self.world, "empty-start", subject, persists(find_missing))
+        repair(self.world)
+        self.visitor.acknowledged.clear()
 
     def demand_refusal(self, reason: str) -> tuple[str, ...]:
         """The export names the reason before anything stops. Returns the groups of that pattern."""
@@ -230,10 +245,16 @@ def import_misplaced(wiki: Wiki) -> None:
     wiki.demand_side("refusal", in_docker=True)
 
 
-@step("lifecycle", ("db", "other", "db rehearse", "other copies", "other misplaced"), quiet=True)
+@step("lifecycle", ("db", "other", "db rehearse", "other copies", "other misplaced", "other cut-off"), quiet=True)
 def import_docker(world: World, where: str, option: str = "") -> None:
     """The data stay on the engine's server, the project serves through all servers, and its next deploy changes nothing."""
-    with run_wiki(world, "import-docker", where, copies=option == "copies") as wiki:
+    with run_wiki(world, "import-docker", where, copies=option in ("copies", "cut-off")) as wiki:
+        if option == "cut-off":
+            acknowledged = set(wiki.visitor.acknowledged)
+            wiki.kith("import docker", STACK)
+            wiki.cut_off()
+            wiki.await_failover("import", acknowledged)
+            return
         if option == "rehearse":
             wiki.kith("import docker", STACK, "--rehearse")
             wiki.demand_side("rehearsal", in_docker=True)
@@ -252,7 +273,7 @@ def import_docker(world: World, where: str, option: str = "") -> None:
 def interrupted_import(world: World, where: str, number: str, then: str) -> None:
     """The command is killed at one of its steps. Another server may not take over. Then it is cancelled or repeated."""
     with run_wiki(world, "interrupted-import", where) as wiki:
-        wiki.interrupt_import(INTERRUPTIONS[int(number)])
+        wiki.disturb(INTERRUPTIONS[int(number)], lambda group: os.killpg(group, signal.SIGKILL), "import")
         outcome = world.kith("import cancel", STACK, via=wiki.other, may_fail=True)
         demand(world, "no-effect", "import-cancel", outcome.output * (outcome.ok or f"begun on {wiki.server.name}" not in outcome.output))
         if then == "repeat":
@@ -289,6 +310,18 @@ def update_image(wiki: Wiki) -> None:
 
 BEFORE_EXPORT: dict[str, Callable[[Wiki], None]] = {"copies": Wiki.await_copies, "moved-volume": move_volume, "moved-path": move_path,
                                                     "new-image": update_image}
+
+
+@step("lifecycle", ("other",), quiet=True)
+def partitioned_export(world: World, where: str) -> None:
+    """The engine's server is cut off while the data are copied. It must not start Docker, because the others fail over."""
+    with run_wiki(world, "partitioned-export", where, copies=True) as wiki:
+        acknowledged = set(wiki.visitor.acknowledged)
+        wiki.import_project()
+        wiki.disturb("while Kith serves", lambda _: wiki.cut_off(), "export", str(wiki.directory / "exported"))
+        demand(world, "two-writers", "export", f"Docker runs {wiki.in_docker()}" * bool(wiki.in_docker()))
+        wiki.await_failover("export", acknowledged)
+        wiki.demand_side("export", in_docker=False)
 
 
 @step("lifecycle", ("db", "other", *(f"other {option}" for option in BEFORE_EXPORT)), quiet=True)
