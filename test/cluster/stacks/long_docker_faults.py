@@ -109,16 +109,16 @@ def failover_after_sync(host: DockerHost) -> None:
     site = start_site(host, "synced", COPIES)
     host.kith("import", "docker", "synced")
     (site.path / "data/new").write_text("synced")
-    site.kith("deploy", "--sync")
+    site.kith("deploy", "--sync", "./data")
     await_protection(site)
     expect("the file on the new host", read_after_failover(site, "/relative/new"), "synced")
     site.remove()
 
 
 def cut_during_import(host: DockerHost) -> None:
-    """The host does not commit alone, and its volumes do not fail over. Docker runs again before the partition ends."""
+    """The host does not commit alone, although the services become healthy. Docker runs again before the partition ends."""
     gate = {"healthcheck": {"test": "test -f /tmp/open", "interval": "200ms", "start_period": "5m"}}
-    site = start_site(host, "torn", {**COPIES, **gate})
+    site = start_site(host, "torn", gate)
     with Visitor(site.write) as visitor:
         with run_until(host, "starting the services", "import", "docker", "torn") as (_, conclude):
             root = wait("the instance", lambda: host.running_in_kith("torn"), 60)[0]["pid"]
