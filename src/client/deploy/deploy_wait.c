@@ -7,6 +7,7 @@
 
 #define TIMEOUT_MS 600000 /* by default; it does not run while the cluster works on the release */
 #define REQUEST_MS 2000
+#define CHECK_US   (10 * KITH_SEC)
 #define POLL_US    100000
 /* How long the command waits for a blocked service that no release waits for. */
 #define BLOCKED_US (10 * KITH_SEC)
@@ -428,8 +429,14 @@ static bool should_await_routes(struct wait_state *w, const struct stack_info *s
 static int poll_until_settled(struct connection *conn, struct wait_state *w)
 {
     kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, TIMEOUT_MS) * KITH_MS;
+    kith_time check_us = clock_now_us() + CHECK_US;
 
     for (;; usleep(POLL_US)) {
+        if (w->watch->check && clock_now_us() >= check_us) {
+            if (w->watch->check(w->watch->check_arg))
+                return KITH_FAILED;
+            check_us = clock_now_us() + CHECK_US;
+        }
         arena_reset(conn->mem);
         const struct stack_list *all = poll_host(conn, w);
         const struct stack_service *pending;

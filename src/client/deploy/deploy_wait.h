@@ -25,6 +25,9 @@ struct deploy_watch {
     void (*show_output)(void *user, const struct ulid *instance, struct bytes label,
                         int64_t since_ms);
     void *user;
+    /* Optional. Called every few seconds; an error that it reports and returns ends the wait. */
+    int (*check)(void *arg);
+    void *check_arg;
 };
 
 /* Returns the stack, in conn->mem, once the release is live and all the services have settled. Returns NULL after

@@ -688,6 +688,16 @@ static void await_protection(struct docker_import *i)
     }
 }
 
+/* Writing the hold again needs a majority. Returning to Docker does not. */
+int docker_import_check_majority(void *import)
+{
+    struct docker_import *i = import;
+
+    return i->commits_early || is_rehearsal(i)
+               ? KITH_DONE
+               : docker_session_set_hold(&i->session, STACK_HOLD_VERIFYING);
+}
+
 int docker_import_commit(struct docker_import *i, const struct translated *services)
 {
     struct docker_session *s = &i->session;
@@ -700,8 +710,7 @@ int docker_import_commit(struct docker_import *i, const struct translated *servi
     }
     if (is_rehearsal(i))
         return KITH_DONE;
-    /* A host that has been cut off meanwhile returns to Docker, which needs no majority. */
-    if ((!i->commits_early && docker_session_set_hold(s, STACK_HOLD_VERIFYING)) || admit_clients(s))
+    if (docker_import_check_majority(i) || admit_clients(s))
         return KITH_FAILED;
     kith_progress("%s now runs in Kith, after %.1f s without clients", i->project->name,
                   (double)(clock_now_us() - i->stopped_us) / KITH_SEC);

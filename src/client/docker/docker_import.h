@@ -41,6 +41,8 @@ void docker_import_set_options(const struct docker_import *i, struct compose_opt
 int docker_import_check(struct docker_import *i, const struct translated *services);
 int docker_import_prepare(struct docker_import *i, const struct translated *services);
 int docker_import_switch(struct docker_import *i, const struct translated *services);
+/* For deploy_watch.check. Fails if the host has been cut off, since its instances may then never become healthy. */
+int docker_import_check_majority(void *import);
 int docker_import_commit(struct docker_import *i, const struct translated *services);
 
 /* Returns to Docker after an import, or its rehearsal, was killed. */

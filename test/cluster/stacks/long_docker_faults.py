@@ -116,21 +116,27 @@ def failover_after_sync(host: DockerHost) -> None:
 
 
 def cut_during_import(host: DockerHost) -> None:
-    """The host does not commit alone, although the services become healthy. Docker runs again before the partition ends."""
+    """The host does not commit alone, and does not wait for services that stay unhealthy. Docker runs again before the partition ends."""
+    for name, becomes_healthy in (("torn", True), ("stalled", False)):
+        cut_import(host, name, becomes_healthy)
+
+
+def cut_import(host: DockerHost, name: str, becomes_healthy: bool) -> None:
     gate = {"healthcheck": {"test": "test -f /tmp/open", "interval": "200ms", "start_period": "5m"}}
-    site = start_site(host, "torn", gate)
+    site = start_site(host, name, gate)
     with Visitor(site.write) as visitor:
-        with run_until(host, "starting the services", "import", "docker", "torn") as (_, conclude):
-            root = wait("the instance", lambda: host.running_in_kith("torn"), 60)[0]["pid"]
+        with run_until(host, "starting the services", "import", "docker", name) as (_, conclude):
+            root = wait("the instance", lambda: host.running_in_kith(name), 60)[0]["pid"]
             wait("its files", lambda: os.path.exists("/proc/%d/root/named" % root), 30)
             with cut_off(host, 1):
-                (site.root() / "tmp/open").touch()
+                if becomes_healthy:
+                    (site.root() / "tmp/open").touch()
                 status, printed = conclude()
-                expect("the exit status, after\n" + printed, status, 1)
-                expect("containers, after\n" + printed, host.running_in_docker("torn"), ["torn-web-1"])
-        host.kith("import", "cancel", "torn")
+                expect("the exit status, and the reason, after\n" + printed, (status, "majority" in printed), (1, True))
+                expect("containers, after\n" + printed, host.running_in_docker(name), [name + "-web-1"])
+        host.kith("import", "cancel", name)
     site.expect_writes(visitor)
-    wait("the end of the instances", lambda: not host.running_in_kith("torn"), 30)
+    wait("the end of the instances", lambda: not host.running_in_kith(name), 30)
     site.remove()
 
 

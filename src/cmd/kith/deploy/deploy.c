@@ -483,10 +483,13 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
     for (uint32_t i = 0; i < request.specs_n; i++)
         awaited[i] =
             (struct awaited_service){request.specs[i].name, request.specs[i].depends_on_n > 0};
-    status = stacks_await_release(k, (struct deploy_watch){.stack = d->request.deployment.stack,
-                                                           .command = request.id,
-                                                           .services = awaited,
-                                                           .count = request.specs_n});
+    status = stacks_await_release(
+        k, (struct deploy_watch){.stack = d->request.deployment.stack,
+                                 .command = request.id,
+                                 .services = awaited,
+                                 .count = request.specs_n,
+                                 .check = d->import ? docker_import_check_majority : NULL,
+                                 .check_arg = d->import});
     if ((status == KITH_DONE || status == KITH_BROKEN_PIPE) && d->import) /* ssh may be gone */
         status = docker_import_commit(d->import, &d->services);
     if (status != KITH_DONE)
