@@ -170,7 +170,9 @@ int build_sandbox_acquire_builder(const struct build_sandbox *s, const char *sta
         return kith_failed(
             "the host cannot build images: run `apt install --no-install-recommends buildah` there");
     if (*s->group_error)
-        return kith_failed("%s. --build-memory 0 builds without a limit", s->group_error);
+        return kith_failed(
+            "%s. To build without a limit, add --build-memory 0 to --builder host or --archive",
+            s->group_error);
     if (!set_lock(s, F_OFD_SETLK, F_WRLCK, LOCK_BUILDER))
         kith_progress("waiting for another build on this host");
     if (!set_lock(s, F_OFD_SETLKW, F_WRLCK, LOCK_BUILDER) || confine_enter(&s->group))

@@ -246,6 +246,17 @@ static void check_variables(struct docker_project *p, const struct docker_contai
     buf_deinit(&names);
 }
 
+/* The host would refuse the start, when Docker has stopped already. A rehearsal has no copies, and so does not. */
+static void check_sync(struct docker_project *p, const struct docker_container *c,
+                       const struct service_spec *spec)
+{
+    if (spec->copies && spec->copies->sync && !find_variable(c, "PGDATA"))
+        failed_checks_add(
+            &p->refusals,
+            "%s has data.sync, but no variable PGDATA: remove the key, or set that variable",
+            c->name);
+}
+
 static void check_services(struct docker_project *p, const struct translated *services)
 {
     const struct tree *models = tree_get(p->project->model, "services");
@@ -271,6 +282,8 @@ static void check_services(struct docker_project *p, const struct translated *se
         const struct docker_container *c = docker_project_find_container(p, spec->stack.service);
         uint32_t replicas = docker_project_count_replicas(p, spec->stack.service);
 
+        if (c)
+            check_sync(p, c, spec);
         if (c)
             check_variables(p, c, models->items[i]);
         if (!c || !c->is_running)

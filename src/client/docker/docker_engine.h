@@ -13,8 +13,8 @@ struct docker_engine {
 };
 
 /* Runs `argv` and then `more`, which may be NULL. Both end with NULL. Returns the output without its final newline, or
- * NULL. A `timeout_us` of 0 is none, and marks a command that changes something. Its warnings are shown, each once. Those
- * of a query are about the engine or its client, and not about the project. */
+ * NULL. A `timeout_us` of 0 is none, and marks a command that changes something. Its warnings are shown, each once.
+ * Those of a query are about the engine or its client, and not about the project. */
 const char *docker_engine_run(struct docker_engine *e, kith_time timeout_us,
                               const char *const *argv, const char *const *more);
 

@@ -40,9 +40,9 @@
  * slower on AMD Zen 3 (glibc bug 30994). With this size, they are 128 bytes apart. */
 #define BUFFER_TUNING "  tune.bufsize 65648\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
 
-/* HAProxy grants an HTTP/2 peer more data than it can buffer, and then stops reading that connection. If both directions
- * are full, each waits for a WINDOW_UPDATE behind unread data, forever. This window keeps a sender from getting that far
- * ahead of a receiver with the default of 64 KiB. HAProxy has one setting for all its frontends. */
+/* HAProxy grants an HTTP/2 peer more data than it can buffer, and then stops reading that connection. If both
+ * directions are full, each waits for a WINDOW_UPDATE behind unread data, forever. This window keeps a sender from
+ * getting that far ahead of a receiver with the default of 64 KiB. HAProxy has one setting for all its frontends. */
 #define DUPLEX_WINDOW "  tune.h2.initial-window-size 8192\n"
 
 void haproxy_quote(struct buf *out, struct bytes text)

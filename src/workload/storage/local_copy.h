@@ -44,8 +44,8 @@ bool local_copy_directory(struct local_copy_pass *p, const char *path, const cha
 
 /* Gives the earlier copy `name` the contents and times of the regular file `from`, by writing only the blocks that
  * differ. Neither may be in use. Returns false if it has to be copied whole: after an error, if it is small, or if one
- * of them has hard links. It takes less than half the time of `rsync --inplace --no-whole-file`, which computes checksums
- * of both files, and would write through hard links. */
+ * of them has hard links. It takes less than half the time of `rsync --inplace --no-whole-file`, which computes
+ * checksums of both files, and would write through hard links. */
 bool local_copy_patch(int from, int directory, const char *name);
 
 #endif

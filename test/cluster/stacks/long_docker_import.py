@@ -236,6 +236,12 @@ def bad_input(host):
     host.docker("rm", "--force", "neighbour")
     site.remove()
 
+    site = Site(host, "synced", {"x-kith": {"data": {"copies": 1, "sync": "postgres"}}})
+    site.model["services"]["web"]["volumes"] = ["named:/named", "named:/relative", "named:/absolute"]
+    site.save()
+    has(site.up().kith("import", "docker", "synced", "--dry-run", status=1), "no variable PGDATA")
+    site.remove()
+
     site = Site(host, "large").up()
     fill_tree(site.path / "data/files", 8)
     data = host.directory / "h1/data"
