@@ -193,11 +193,11 @@ static const char *add_search_registry(struct image_work *w)
     int r = home ? file_read(&conf,
                              arena_printf(&w->mem, "%s/.config/containers/registries.conf", home),
                              CONF_MAX_BYTES)
-                 : -ENOENT;
+                 : FILE_ABSENT;
 
-    if (r == -ENOENT)
+    if (r == FILE_ABSENT)
         r = file_read(&conf, "/etc/containers/registries.conf", CONF_MAX_BYTES);
-    if ((r == 0 || r == -ENOENT) && !configures_search(arena_str(&w->mem, buf_bytes(&conf))))
+    if ((r == 0 || r == FILE_ABSENT) && !configures_search(arena_str(&w->mem, buf_bytes(&conf))))
         path = image_work_write_file(
             w,
             bytes_str(arena_printf(&w->mem, SEARCH_KEY " = [\"docker.io\"]\n%s", buf_cstr(&conf))));

@@ -85,6 +85,14 @@ def the_server_builds_what_docker_cannot(lab: DebianHosts) -> None:
     expect("the files", host.do("kith exec notes-app -- cat /version /state/file").split(), ["two", "kept"])
 
 
+def a_short_name_is_on_docker_hub(lab: DebianHosts) -> None:
+    """Debian's buildah has no default registry. Here a closed port of the host stands for Docker Hub."""
+    host = lab.hosts[0]
+    host.do("cat >/etc/containers/registries.conf.d/hub.conf", '[[registry]]\nprefix = "docker.io"\nlocation = "localhost:1"\n')
+    write_project(host, "short", "FROM team/absent:1\n", app={"build": "."})
+    expect_in("the output", "localhost:1", deploy(host, "short", HOST, status=1))
+
+
 def buildah_works_after_setup(lab: DebianHosts) -> None:
     """As a local builder it needs netavark, which Debian's package only recommends."""
     write_project(lab.hosts[0], "local", BASE, app={"build": "."})
@@ -129,7 +137,7 @@ def main() -> int:
             prepare(lab)
             steps = on(lab, a_dry_run_keeps_the_imported_volume, a_dry_run_shows_a_refusal, a_clone_gets_imported_images,
                        the_server_builds_what_docker_cannot, buildah_works_after_setup, a_host_build_needs_no_netavark,
-                       an_interrupted_build_ends)
+                       a_short_name_is_on_docker_hub, an_interrupted_build_ends)
             return int(story(*steps, independent=True))
 
 
