@@ -54,7 +54,7 @@ static int start_tar(struct local_program *ret, struct upload *u)
 {
     static const char *const common[] = {"tar", "--create", "--file=-", "--sort=name",
                                          "--numeric-owner"};
-    const char **argv = arena_array(&u->mem, 16 + u->excludes_n, sizeof(*argv));
+    const char **argv = arena_array(&u->mem, 18 + u->excludes_n, sizeof(*argv));
     const char **next = mempcpy(argv, common, sizeof(common));
 
     if (u->excludes_n) {
@@ -67,7 +67,10 @@ static int start_tar(struct local_program *ret, struct upload *u)
         *next++ = "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime";
         *next++ = "--xattrs";
         *next++ = "--acls";
-    } else { /* omit times, so that a fresh checkout has the same digest */
+        *next++ = "--sparse";
+        *next++ =
+            "--sparse-version=0.0"; /* later ones put the process id into the archive, and so into its digest */
+    } else {                        /* omit times, so that a fresh checkout has the same digest */
         *next++ = "--format=gnu";
         *next++ = "--mtime=@0";
     }

@@ -260,6 +260,8 @@ def import_volumes(host):
     site = Site(host, "plain").up()
     for mount in COPIED:
         fill_tree(site.root() / mount / "files", 0)
+    with open(site.root() / "named/sparse", "wb") as sparse:
+        sparse.truncate(1 << 30)
     files = describe_files(site)
     host.import_image("plain:latest", "2")
     has(site.kith("deploy", "--import-volumes", status=1), "is using the volume plain_named", "is using %s" % (site.path / "data"),
@@ -269,6 +271,8 @@ def import_volumes(host):
     host.docker("update", "--restart=no", "plain-web-1")
     has(site.kith("deploy", "--import-volumes", status=1, DOCKER_HOST="unix://%s/absent" % host.directory), "Docker does not respond")
     site.kith("deploy", "--import-volumes")
+    st = (site.root() / "named/sparse").stat()
+    expect("the size and the blocks of a sparse file", (st.st_size, st.st_blocks), (1 << 30, 0))
     expect("owners, modes and times", describe_files(site), files)
     expect("the image and the rows", site.inside("cat", "/version", *("/%s/writes" % mount for mount in MOUNTS)).split(),
            ["10", "0", "0", "0"])
