@@ -32,6 +32,11 @@ static bool is_committed(const struct docker_session *s)
     return json_is_true(json_object_get(s->journal, "committed"));
 }
 
+static bool may_lack_services(const struct docker_session *s)
+{
+    return json_is_true(json_object_get(s->journal, "removing"));
+}
+
 /* Returns the command without its arguments, or NULL. */
 static const char *const *find_compose(struct docker_engine *e)
 {
@@ -89,8 +94,10 @@ static int check_containers(struct docker_session *s)
 static int complete_export(struct docker_session *s, const char *const *compose)
 {
     kith_progress("starting Docker's containers");
-    if (run_compose(s, compose, "up", "--detach") || check_containers(s) ||
-        docker_session_remove_services(s, /* purge= */ false) ||
+    if (run_compose(s, compose, "up", "--detach") || check_containers(s))
+        return KITH_FAILED;
+    json_object_set_new(s->journal, "removing", json_true());
+    if (docker_session_write_journal(s) || docker_session_remove_services(s, /* purge= */ false) ||
         docker_session_set_hold(s, STACK_HOLD_EXPORTED) ||
         docker_session_set_hold(s, STACK_HOLD_NONE))
         return KITH_FAILED;
@@ -136,6 +143,11 @@ static int undo_export(struct docker_session *s, enum stack_hold hold)
 /* The directory and the volumes stay, because they may have writes that exist nowhere else. */
 static int abandon_docker(struct docker_session *s, bool force)
 {
+    if (may_lack_services(s))
+        return kith_failed(
+            "Docker runs %s, and the stack's services are being removed: repeat the export to finish it. "
+            "`kith import docker %s` then returns to Kith",
+            s->stack, s->stack);
     if (!force)
         return kith_failed(
             "Docker's containers may have accepted writes, which the stack lacks: repeat the export, "
@@ -413,7 +425,11 @@ static int conclude_attempt(struct docker_session *s, int status)
 
     if (status == KITH_DONE || !get_directory(s))
         return status;
-    if (is_committed(s))
+    if (may_lack_services(s))
+        (void)kith_failed(
+            "Docker runs %s, but the cluster has not confirmed the removal of its services: repeat the command",
+            s->stack);
+    else if (is_committed(s))
         (void)kith_failed(
             "the data are in Docker, and the stack stays stopped. Repeat the command, or return with "
             "`kith export cancel %s --force`",

@@ -13,6 +13,7 @@
  *     directory    that of the project
  *     volumes      those that it creates in Docker
  *     committed    the containers may have started
+ *     removing     they run, and the stack may have no services to return to
  */
 #include "client/connection/connection.h"
 

@@ -164,6 +164,8 @@ def cut_after_stop(host: DockerHost) -> None:
             conclude()
             wait("the reason", lambda: all("no automatic failover: its stack is moving" in v["problem"]
                                            for v in list_volumes(other, "held")), 60)
+        expect_in("a cancellation", "repeat the export to finish it", host.kith("export", "cancel", "held", "--force", status=1))
+        expect("Docker's containers", host.running_in_docker("held"), ["held-web-1"])
         host.kith("export", "docker", "held")
     site.expect_writes(visitor)
     expect("hosts and incidents", {(v["host"], bool(v.get("lost_writes"))) for v in list_volumes(other, "held")}, {(host.peer.name, False)})
