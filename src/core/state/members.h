@@ -91,6 +91,7 @@ struct members;
 #define FEATURE_CLAIM_LISTS   6 /* claim_rule.all */
 #define FEATURE_FIREWALL      6 /* hosts restrict their ports, and knock */
 #define FEATURE_UNATTENDED    6 /* DNS records, Apprise, drills of stacks, reboots in turn */
+#define FEATURE_HANDLERS      6 /* functions and queues by HTTP, and their gateway */
 #define FEATURE_MOVING_IN     6 /* the route for all names, the PROXY protocol */
 #define FEATURE_MESH          2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 

@@ -1,5 +1,6 @@
 #include "core/wire/config_rules.h"
 
+#include "core/wire/handlers.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/route_rules.h"
 #include "lib/base/ascii.h"
@@ -224,6 +225,18 @@ bool config_rules_check_bus(const struct service_spec *spec, struct buf *why)
     return true;
 }
 
+static bool check_handlers(const struct service_spec *spec, struct buf *why)
+{
+    for (uint32_t i = 0; i < spec->handlers_n; i++) {
+        const struct handler_spec *h = &spec->handlers[i];
+
+        if (!check_media_type(h->input_type, h->input, why) ||
+            !check_media_type(h->output_type, h->output, why))
+            return false;
+    }
+    return handlers_check(spec, why);
+}
+
 /* ---- /etc/hosts ---- */
 
 static bool check_hosts(const struct container_spec *c, struct buf *why)
@@ -240,7 +253,7 @@ static bool check_hosts(const struct container_spec *c, struct buf *why)
 bool config_rules_check(const struct service_spec *spec, struct buf *why)
 {
     return check_mesh(&spec->mesh, why) && config_rules_check_bus(spec, why) &&
-           check_hosts(&spec->container, why);
+           check_handlers(spec, why) && check_hosts(&spec->container, why);
 }
 
 bool config_rules_wakes_by_port(const struct service_spec *spec)

@@ -8,6 +8,7 @@ kith_wire = static_library(
         'config_rules.c', 'container_rules.c',
         'effect.c',
         'frame.c',
+        'handlers.c',
         'htpasswd.c',
         'image_reference.c',
         'image_volumes.c',

@@ -16,7 +16,7 @@ static const struct {
     {"service", "the name is STACK-SERVICE, from the project's name and the key under `services`"},
     {"stack", "use the top-level `name`, or -p"},
     {"run.function",
-     "it starts a program of the host for each call. A container declares x-kith.functions, and serves them with a NATS client"},
+     "it starts a program of the host for each call. A container gives each of its x-kith.functions a path"},
     {"run.exec", "it starts a program of the host. Use `entrypoint` and `command`"},
     {"run", "use `image`, `command`, `working_dir` and `extra_hosts`"},
     {"volumes", "use Compose's `volumes`"},

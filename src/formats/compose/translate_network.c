@@ -281,6 +281,19 @@ static void choose_route_ports(struct translation *t, struct port_spec *ports)
     t->service = service;
 }
 
+/* The port of a path needs no `expose`. `key` is that of functions or queues. */
+static void add_handler_ports(struct translation *t, struct port_spec *ports, const char *key)
+{
+    const struct tree *handler;
+
+    TREE_EACH (handler, tree_find(t->service, key))
+        add_named_port(t, ports, tree_text(handler, "port"));
+    TREE_EACH (handler, tree_find(t->service, key)) {
+        if (!t->spec->ports_n && is_image_unknown(t) && tree_get(handler, "path"))
+            add_named_port(t, ports, "80"); /* a placeholder, as in choose_route_ports() */
+    }
+}
+
 static void translate_named_ports(struct translation *t)
 {
     struct port_spec *ports = arena_array(t->mem, SERVICE_SPEC_PORTS_MAX_ITEMS, sizeof(*ports));
@@ -299,6 +312,8 @@ static void translate_named_ports(struct translation *t)
         choose_route_ports(t, ports);
     if (is_image_unknown(t))
         assume_route_ports(t, ports);
+    add_handler_ports(t, ports, "x-kith.functions");
+    add_handler_ports(t, ports, "x-kith.queues");
 }
 
 void translate_network(struct translation *t)

@@ -1,5 +1,7 @@
 #include "formats/spec/keys/function_keys.h"
 
+#include "core/wire/handlers.h"
+#include "core/wire/ingress_names.h"
 #include "formats/spec/yaml_json.h"
 #include "formats/spec/yaml_write.h"
 #include "lib/base/ascii.h"
@@ -9,7 +11,8 @@
 
 #include <string.h>
 
-#define FIELD(name) .offset = offsetof(struct function_spec, name)
+#define FIELD(name) .offset = offsetof(struct handler_spec, name)
+#define LIST(name)  FIELD(name), .offset_n = offsetof(struct handler_spec, name##_n)
 #define TEXT(s)                                                                                    \
     {                                                                                              \
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
@@ -59,22 +62,67 @@ static void read_schema(struct schema_context *c, const struct schema_key *key,
     buf_deinit(&why);
 }
 
-static const struct schema_key keys[] = {
+/* `true` stands for all stacks. */
+static void read_export(struct schema_context *c, const struct schema_key *key,
+                        const struct yaml_node *node, void *field)
+{
+    static const struct bytes all[] = {TEXT(HANDLER_ALL_STACKS)};
+    struct schema_key names = {key->name, key->example, SCHEMA_NAMES, LIST(export_to),
+                               .max_items = HANDLER_SPEC_EXPORT_TO_MAX_ITEMS};
+    struct handler_spec *h = field;
+    bool to_all = false;
+
+    if (node->kind == YAML_LIST) {
+        schema_read_value(c, &names, node, h);
+        return;
+    }
+    schema_read_value(c, &(struct schema_key){key->name, key->example, .type = SCHEMA_BOOL}, node,
+                      &to_all);
+    h->export_to = all;
+    h->export_to_n = to_all;
+}
+
+/* The keys that functions and queues share. */
+/* clang-format off */
+#define COMMON_KEYS                                                                                \
+    {"about", "about: what an order costs", SCHEMA_TEXT, FIELD(description), .min = 1,             \
+     .max = HANDLER_SPEC_DESCRIPTION_MAX},                                                         \
+    {"input", "input: {type: object}", SCHEMA_CUSTOM, FIELD(input), .read = read_schema,           \
+     .max = HANDLER_SPEC_INPUT_MAX},                                                               \
+    {"output", "output: {type: number}", SCHEMA_CUSTOM, FIELD(output), .read = read_schema,        \
+     .max = HANDLER_SPEC_OUTPUT_MAX},                                                              \
+    {"input_type", "input_type: application/protobuf", SCHEMA_TEXT, FIELD(input_type), .min = 1,   \
+     .max = HANDLER_SPEC_INPUT_TYPE_MAX},                                                          \
+    {"output_type", "output_type: image/png", SCHEMA_TEXT, FIELD(output_type), .min = 1,           \
+     .max = HANDLER_SPEC_OUTPUT_TYPE_MAX},                                                         \
+    {"port", "port: 8000", SCHEMA_TEXT, FIELD(port), .min = 1, .max = HANDLER_SPEC_PORT_MAX},      \
+    {"concurrency", "concurrency: 4", SCHEMA_U32, FIELD(concurrency), .min = 1, .max = 1024},      \
+    {"export", "export: true, or [billing]", SCHEMA_CUSTOM, .read = read_export}
+/* clang-format on */
+
+static const struct schema_key function_keys[] = {
     {"version", "version: 1.2.0", SCHEMA_CUSTOM, FIELD(version), .read = read_version},
-    {"about", "about: what an order costs", SCHEMA_TEXT, FIELD(description), .min = 1,
-     .max = FUNCTION_SPEC_DESCRIPTION_MAX},
-    {"input", "input: {type: object}", SCHEMA_CUSTOM, FIELD(input), .read = read_schema,
-     .max = FUNCTION_SPEC_INPUT_MAX},
-    {"output", "output: {type: number}", SCHEMA_CUSTOM, FIELD(output), .read = read_schema,
-     .max = FUNCTION_SPEC_OUTPUT_MAX},
-    {"input_type", "input_type: application/protobuf", SCHEMA_TEXT, FIELD(input_type), .min = 1,
-     .max = FUNCTION_SPEC_INPUT_TYPE_MAX},
-    {"output_type", "output_type: image/png", SCHEMA_TEXT, FIELD(output_type), .min = 1,
-     .max = FUNCTION_SPEC_OUTPUT_TYPE_MAX},
+    {"path", "path: /price", SCHEMA_TEXT, FIELD(path), .min = 1, .max = HANDLER_SPEC_PATH_MAX},
+    COMMON_KEYS,
     {"pure", "pure: true", SCHEMA_BOOL, FIELD(pure)},
     {"idempotent", "idempotent: true", SCHEMA_BOOL, FIELD(idempotent)},
 };
-const struct schema function_schema = {"a function", "functions.", keys, SCHEMA_COUNT(keys)};
+const struct schema function_schema = {"a function", "functions.", function_keys,
+                                       SCHEMA_COUNT(function_keys)};
+
+static const struct schema_key queue_keys[] = {
+    {"path", "path: /jobs/mail", SCHEMA_TEXT, FIELD(path), .min = 1, .max = HANDLER_SPEC_PATH_MAX,
+     .required = true},
+    COMMON_KEYS,
+    {"deadline", "deadline: 5m", SCHEMA_DURATION_MS, FIELD(deadline_ms), .min = 1000,
+     .max = 86400000},
+    {"tries", "tries: 3", SCHEMA_U32, FIELD(tries), .min = 1, .max = 100},
+    {"backoff", "backoff: [10s, 1m]", SCHEMA_DURATIONS_MS, LIST(backoff_ms), .min = 1,
+     .max = 86400000, .max_items = HANDLER_SPEC_BACKOFF_MS_MAX_ITEMS},
+    {"topics", "topics: [order.placed]", SCHEMA_TEXTS, LIST(topics), .min = 1,
+     .max = HANDLER_SPEC_TOPICS_MAX, .max_items = HANDLER_SPEC_TOPICS_MAX_ITEMS},
+};
+const struct schema queue_schema = {"a queue", "queues.", queue_keys, SCHEMA_COUNT(queue_keys)};
 
 static bool is_function_name(struct bytes name)
 {
@@ -83,35 +131,134 @@ static bool is_function_name(struct bytes name)
            name.len <= FUNCTION_SPEC_NAME_MAX;
 }
 
+/* Functions come before queues, in whichever order the file has the two keys. */
+static void add_handler(struct schema_context *c, const struct schema_key *key,
+                        const struct yaml_node *item, struct service_spec *spec,
+                        const struct handler_spec *h)
+{
+    if (!handler_is_name(h->kind, h->name)) {
+        schema_refuse(c, key, item->key_at,
+                      BYTES_FMT " is not a valid name: use at most %u letters, digits, - and _%s",
+                      BYTES_ARG(h->name), HANDLER_SPEC_NAME_MAX,
+                      h->kind == HANDLER_KIND_QUEUE ? "" : ", and dots between words");
+        return;
+    }
+    if (spec->handlers_n == SERVICE_SPEC_HANDLERS_MAX_ITEMS) {
+        schema_refuse(c, key, item->key_at, "a service can have %u paths for functions and queues",
+                      SERVICE_SPEC_HANDLERS_MAX_ITEMS);
+        return;
+    }
+    struct handler_spec *all = arena_array(c->mem, spec->handlers_n + 1, sizeof(*all));
+    uint32_t at = 0;
+
+    for (uint32_t i = 0; i < spec->handlers_n; i++) {
+        at += spec->handlers[i].kind <= h->kind;
+        all[i + (i >= at)] = spec->handlers[i];
+    }
+    all[at] = *h;
+    spec->handlers = all;
+    spec->handlers_n++;
+}
+
+/* A function without a path is served by a client of NATS, under a name of the whole cluster. */
+static struct function_spec to_bus_function(struct schema_context *c, const struct schema_key *key,
+                                            const struct yaml_node *item,
+                                            const struct handler_spec *h)
+{
+    struct function_spec f = handler_as_function(/* stack= */ bytes_str(""), h, c->mem);
+
+    f.name = h->name;
+    if (!is_function_name(f.name))
+        schema_refuse(
+            c, key, item->key_at,
+            BYTES_FMT
+            " is not a valid function name: use words separated by dots, such as shop.price",
+            BYTES_ARG(f.name));
+    if (h->port.len || h->concurrency || h->export_to)
+        spec_error(c->errors, item->at,
+                   "functions." BYTES_FMT ": port, concurrency and export need a path",
+                   BYTES_ARG(f.name));
+    return f;
+}
+
+static bool expect_named(struct schema_context *c, const struct schema_key *key,
+                         const struct yaml_node *node)
+{
+    if (!schema_expect(c, key, node, YAML_MAP))
+        return false;
+    if (node->count && node->count <= SERVICE_SPEC_FUNCTIONS_MAX_ITEMS)
+        return true;
+    schema_refuse(c, key, node->at, "must list 1 to %u %s", SERVICE_SPEC_FUNCTIONS_MAX_ITEMS,
+                  key->name);
+    return false;
+}
+
 void functions_read(struct schema_context *c, const struct schema_key *key,
                     const struct yaml_node *node, void *field)
 {
     struct service_spec *spec = field;
 
-    if (!schema_expect(c, key, node, YAML_MAP))
+    if (!expect_named(c, key, node))
         return;
-    if (!node->count || node->count > SERVICE_SPEC_FUNCTIONS_MAX_ITEMS) {
-        schema_refuse(c, key, node->at, "must list 1 to %u functions",
-                      SERVICE_SPEC_FUNCTIONS_MAX_ITEMS);
-        return;
-    }
     struct function_spec *all = arena_array(c->mem, node->count, sizeof(*all));
 
-    spec->functions = all;
     for (const struct yaml_node *item = node->items; item; item = item->next) {
-        struct function_spec *f = &all[spec->functions_n++];
+        struct handler_spec h = {.name = item->key, .version = TEXT("1.0.0")};
 
-        *f = (struct function_spec){.name = item->key, .version = TEXT("1.0.0")};
-        if (!is_function_name(item->key))
-            schema_refuse(
-                c, key, item->key_at,
-                BYTES_FMT
-                " is not a valid function name: use words separated by dots, such as shop.price",
-                BYTES_ARG(item->key));
         if (item->kind != YAML_NULL && schema_expect(c, key, item, YAML_MAP))
-            schema_read(c, &function_schema, item, f);
+            schema_read(c, &function_schema, item, &h);
+        if (h.path.len) {
+            add_handler(c, key, item, spec, &h);
+            continue;
+        }
+        all[spec->functions_n++] = to_bus_function(c, key, item, &h);
+        spec->functions = all;
+        spec->bus.enabled = true;
     }
-    spec->bus.enabled = true;
+}
+
+void queues_read(struct schema_context *c, const struct schema_key *key,
+                 const struct yaml_node *node, void *field)
+{
+    for (const struct yaml_node *item = expect_named(c, key, node) ? node->items : NULL; item;
+         item = item->next) {
+        struct handler_spec h = {.kind = HANDLER_KIND_QUEUE, .name = item->key};
+
+        if (!schema_expect(c, key, item, YAML_MAP))
+            continue;
+        schema_read(c, &queue_schema, item, &h);
+        add_handler(c, key, item, field, &h);
+    }
+}
+
+/* The default is the port of the mesh, or the only one. */
+static void resolve_ports(struct schema_context *c, struct service_spec *spec,
+                          const struct yaml_node *document)
+{
+    struct handler_spec *all = arena_array(c->mem, spec->handlers_n, sizeof(*all));
+
+    for (uint32_t i = 0; i < spec->handlers_n; i++) {
+        struct handler_spec *h = &all[i];
+
+        *h = spec->handlers[i];
+        const char *key = h->kind == HANDLER_KIND_QUEUE ? "queues" : "functions";
+        struct bytes wanted = h->port.len ? h->port : spec->mesh.port;
+        const struct port_spec *port = wanted.len           ? route_find_port(spec, wanted)
+                                       : spec->ports_n == 1 ? spec->ports
+                                                            : NULL;
+
+        if (port)
+            h->port = port->name;
+        else if (h->port.len)
+            spec_error(c->errors, yaml_locate(document, key),
+                       "%s." BYTES_FMT ".port: there is no port " BYTES_FMT, key,
+                       BYTES_ARG(h->name), BYTES_ARG(h->port));
+        else
+            spec_error(c->errors, yaml_locate(document, key),
+                       "%s." BYTES_FMT ": the service has %s; write port: 8000", key,
+                       BYTES_ARG(h->name), spec->ports_n ? "several ports" : "no port");
+    }
+    spec->handlers = spec->handlers_n ? all : NULL;
 }
 
 /* ---- run.function: one process per call ---- */
@@ -191,6 +338,7 @@ void functions_finalize(struct schema_context *c, struct service_spec *spec,
     const struct yaml_node *program =
         run && run->kind == YAML_MAP ? yaml_get(run, "function") : NULL;
 
+    resolve_ports(c, spec, document);
     if (!program || c->errors->count)
         return;
     if (yaml_get(run, "exec") || yaml_get(run, "image") || spec->job.kind != JOB_KIND_NONE)
@@ -235,22 +383,77 @@ static void write_schema(struct buf *out, const char *key, struct bytes schema)
     buf_byte(out, '\n');
 }
 
+static void write_number(struct buf *out, const char *key, uint32_t number, const char *unit)
+{
+    if (number)
+        buf_printf(out, "    %s: %u%s\n", key, (unsigned)number, unit);
+}
+
+static void write_list(struct buf *out, const char *key, const struct bytes *items, uint32_t n)
+{
+    if (n)
+        buf_printf(out, "    %s: [", key);
+    for (uint32_t i = 0; i < n; i++) {
+        yaml_write(out, items[i]);
+        buf_str(out, i + 1 < n ? ", " : "]\n");
+    }
+}
+
+static void write_function(struct buf *out, struct bytes name, const struct function_spec *f)
+{
+    buf_str(out, "  ");
+    yaml_write(out, name);
+    buf_str(out, ":\n");
+    if (f->version.len)
+        buf_printf(out, "    version: " BYTES_FMT "\n", BYTES_ARG(f->version));
+    write_text(out, "about", f->description);
+    write_text(out, "input_type", f->input_type);
+    write_text(out, "output_type", f->output_type);
+    write_schema(out, "input", f->input);
+    write_schema(out, "output", f->output);
+    if (f->pure)
+        buf_str(out, "    pure: true\n");
+    if (f->idempotent)
+        buf_str(out, "    idempotent: true\n");
+}
+
+static void write_handler(struct buf *out, const struct handler_spec *h)
+{
+    struct arena mem = {0};
+    struct function_spec f = handler_as_function(/* stack= */ bytes_str(""), h, &mem);
+
+    write_function(out, h->name, &f);
+    arena_deinit(&mem);
+    write_text(out, "path", h->path);
+    write_text(out, "port", h->port);
+    write_number(out, "concurrency", h->concurrency, "");
+    if (h->export_to_n && bytes_equal_str(h->export_to[0], HANDLER_ALL_STACKS))
+        buf_str(out, "    export: true\n");
+    else
+        write_list(out, "export", h->export_to, h->export_to_n);
+    write_number(out, "deadline", h->deadline_ms, "ms");
+    write_number(out, "tries", h->tries, "");
+    for (uint32_t i = 0; i < h->backoff_ms_n; i++)
+        buf_printf(out, "%s%ums", i ? ", " : "    backoff: [", (unsigned)h->backoff_ms[i]);
+    buf_str(out, h->backoff_ms_n ? "]\n" : "");
+    write_list(out, "topics", h->topics, h->topics_n);
+}
+
+static void write_handlers(struct buf *out, const struct service_spec *s, enum handler_kind kind)
+{
+    for (uint32_t i = 0; i < s->handlers_n; i++) {
+        if (s->handlers[i].kind == kind)
+            write_handler(out, &s->handlers[i]);
+    }
+}
+
 void functions_write(struct buf *out, const struct service_spec *s)
 {
-    buf_str(out, s->functions_n ? "functions:\n" : "");
-    for (uint32_t i = 0; i < s->functions_n; i++) {
-        const struct function_spec *f = &s->functions[i];
-
-        buf_printf(out, "  " BYTES_FMT ":\n    version: " BYTES_FMT "\n", BYTES_ARG(f->name),
-                   BYTES_ARG(f->version));
-        write_text(out, "about", f->description);
-        write_text(out, "input_type", f->input_type);
-        write_text(out, "output_type", f->output_type);
-        write_schema(out, "input", f->input);
-        write_schema(out, "output", f->output);
-        if (f->pure)
-            buf_str(out, "    pure: true\n");
-        if (f->idempotent)
-            buf_str(out, "    idempotent: true\n");
-    }
+    buf_str(out,
+            s->functions_n || handlers_have_kind(s, HANDLER_KIND_FUNCTION) ? "functions:\n" : "");
+    for (uint32_t i = 0; i < s->functions_n; i++)
+        write_function(out, s->functions[i].name, &s->functions[i]);
+    write_handlers(out, s, HANDLER_KIND_FUNCTION);
+    buf_str(out, handlers_have_kind(s, HANDLER_KIND_QUEUE) ? "queues:\n" : "");
+    write_handlers(out, s, HANDLER_KIND_QUEUE);
 }

@@ -1,7 +1,7 @@
 #ifndef KITH_SPEC_FUNCTION_KEYS_H
 #define KITH_SPEC_FUNCTION_KEYS_H
 /*
- * `functions` of a service file: the functions that it serves on the message bus.
+ * `functions` and `queues` of a service file: what it serves on the message bus.
  *
  *     run: {function: [/srv/price]}      a program for each call, JSON in, JSON out; exec: one that is a client of NATS
  *     functions:
@@ -11,6 +11,9 @@
  *         input: {type: object}          JSON Schema; default: anything
  *         output: {type: number}
  *         pure: true                     or idempotent: true
+ *         path: /price                   it is served by HTTP, and belongs to the stack (core/wire/handlers.h)
+ *     queues:
+ *       mail: {path: /jobs/mail, tries: 3}
  */
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
@@ -18,7 +21,9 @@
 /* `field` is the struct service_spec. */
 void functions_read(struct schema_context *c, const struct schema_key *key,
                     const struct yaml_node *node, void *field);
-/* Call after all keys are read. Validates `run.function`, wraps its program in `kith-bus functions serve`, and adds
+void queues_read(struct schema_context *c, const struct schema_key *key,
+                 const struct yaml_node *node, void *field);
+/* Call after all keys are read. Resolves the ports of paths. Validates `run.function`, wraps its program in `kith-bus functions serve`, and adds
  * the files and the dependency for reaching the message bus. */
 void functions_finalize(struct schema_context *c, struct service_spec *spec,
                         const struct yaml_node *document);
@@ -27,6 +32,6 @@ void functions_write(struct buf *out, const struct service_spec *s);
 /* Returns the index in argv of the program of `run: {function: ...}`, or 0 for other services. */
 uint32_t functions_program_index(const struct service_spec *s);
 
-extern const struct schema function_schema;
+extern const struct schema function_schema, queue_schema;
 
 #endif

@@ -13,6 +13,8 @@ static const struct schema_key keys[] = {
      .max = BUS_SPEC_SUBSCRIBE_MAX, .max_items = BUS_SPEC_SUBSCRIBE_MAX_ITEMS},
     {"streams", "streams: [ORDERS]", SCHEMA_TEXTS, LIST(streams), .min = 1,
      .max = BUS_SPEC_STREAMS_MAX, .max_items = BUS_SPEC_STREAMS_MAX_ITEMS},
+    {"shared", "shared: true", SCHEMA_BOOL, .offset = offsetof(struct bus_spec, shared)},
+    {"http", "http: true", SCHEMA_BOOL, .offset = offsetof(struct bus_spec, http)},
 };
 const struct schema messages_schema = {"messages", "messages.", keys, SCHEMA_COUNT(keys)};
 
@@ -108,5 +110,9 @@ void messages_write(struct buf *out, const struct bus_spec *s)
     write_list(out, "publish", s->publish, s->publish_n, &comma);
     write_list(out, "subscribe", s->subscribe, s->subscribe_n, &comma);
     write_list(out, "streams", s->streams, s->streams_n, &comma);
+    if (s->shared)
+        buf_printf(out, "%sshared: true", comma);
+    if (s->http)
+        buf_printf(out, "%shttp: true", s->shared ? ", " : comma);
     buf_str(out, "}\n");
 }

@@ -427,6 +427,8 @@ static const struct schema_key service_keys[] = {
      FIELD(service_spec, bus), .read = messages_read, .sub = &messages_schema},
     {"functions", "functions: {shop.price: {version: 1.0.0}}", SCHEMA_CUSTOM,
      .read = functions_read, .sub = &function_schema, .named = true},
+    {"queues", "queues: {mail: {path: /jobs/mail}}", SCHEMA_CUSTOM, .read = queues_read,
+     .sub = &queue_schema, .named = true},
     {"scale", "scale: {min: 1, max: 10, by: requests}", SCHEMA_CUSTOM, .read = scale_read,
      .sub = &scale_schema},
     {"env", "env: {NAME: \"value\"}", SCHEMA_PAIRS, LIST(service_spec, env),
