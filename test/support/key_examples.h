@@ -24,7 +24,7 @@ static const struct verdict verdicts[] = {
     {"service", "service: other", .refusal = "STACK-SERVICE"},
     {"stack", "stack: other", .refusal = "top-level `name`"},
     {"run.exec", "run: {exec: [prog]}", .refusal = "Use `entrypoint` and `command`"},
-    {"run.function", "run: {function: [prog]}", .refusal = "with a NATS client"},
+    {"run.function", "run: {function: [prog]}", .refusal = "a path"},
     {"run.args", "run: {args: [arg]}", .refusal = "`command`"}, /* which is sealed */
     {"run run.image run.workdir run.hosts", "run: {image: b, workdir: /w, hosts: {db: 192.0.2.1}}",
      .compose = "image: b, working_dir: /w, extra_hosts: {db: 192.0.2.1}"},
@@ -110,6 +110,7 @@ static const struct {
 } requirements[] = {
     {"balance sticky client_close fallback allow shed_load require_tls answer_timeout traffic ingress scale", "mesh: http"},
     {"duplex", "mesh: grpc"},
+    {"functions.port functions.concurrency functions.export", "path: /a"},
     {"promote", "mesh: http, traffic: {v2: 10 %}"},
     {"check.port check.every check.timeout check.fail check.pass check.start_period check.start_every "
      "startup.port startup.every startup.timeout startup.fail startup.pass startup.start_period startup.start_every "

@@ -1,8 +1,10 @@
 #include "formats/compose/deployment.h"
 
 #include "core/wire/frame.h"
+#include "core/wire/handlers.h"
 #include "core/wire/image_reference.h"
 #include "formats/compose/builds.h"
+#include "formats/spec/function_changes.h"
 
 #define ENVELOPE_RESERVE 8192 /* also covers the origin, and the token of an HTTP request */
 
@@ -28,6 +30,10 @@ const struct bytes *compose_image_names(const struct translated *services, struc
 
 bool compose_needs_deployed(const struct translated *services, struct bytes name)
 {
+    for (uint32_t i = 0; i < services->count; i++) {
+        if (services->specs[i].functions_n || services->specs[i].handlers_n)
+            return true; /* a function may move from one service to another */
+    }
     for (uint32_t i = 0; i < services->count; i++) {
         if (bytes_equal(services->specs[i].name, name))
             return services->is_replay || services->specs[i].container.mounts_n > 0;
@@ -212,6 +218,51 @@ bool compose_request_fits(const struct get_plan *request)
     return fits;
 }
 
+/* Both would have the same subject on the bus, and a queue has one set of settings. */
+static void check_queue_names(struct compose_context *c, const struct service_spec *spec,
+                              const struct service_spec *other)
+{
+    for (uint32_t i = 0; i < spec->handlers_n; i++) {
+        struct bytes name = spec->handlers[i].name;
+
+        if (spec->handlers[i].kind != HANDLER_KIND_QUEUE)
+            continue;
+        if (handlers_find(other, HANDLER_KIND_FUNCTION, name))
+            compose_error(c, (struct compose_at){0},
+                          BYTES_FMT " is a queue of " BYTES_FMT " and a function of " BYTES_FMT
+                                    ": rename one",
+                          BYTES_ARG(name), BYTES_ARG(spec->stack.service),
+                          BYTES_ARG(other->stack.service));
+        if (spec < other && handlers_find(other, HANDLER_KIND_QUEUE, name))
+            compose_error(c, (struct compose_at){0},
+                          BYTES_FMT " and " BYTES_FMT " both consume the queue " BYTES_FMT
+                                    ": give each its own, with the same `topics`",
+                          BYTES_ARG(spec->stack.service), BYTES_ARG(other->stack.service),
+                          BYTES_ARG(name));
+    }
+}
+
+static bool check_functions(struct compose_context *c, const struct translated *services,
+                            const struct deployed_mounts *deployed)
+{
+    size_t errors = c->errors.len;
+
+    for (const struct service_spec *spec = services->specs;
+         spec < services->specs + services->count; spec++) {
+        struct buf why = {0};
+
+        for (uint32_t i = 0; spec->handlers_n && i < services->count; i++)
+            check_queue_names(c, spec, &services->specs[i]);
+        for (uint32_t i = 0; i < deployed->specs_n && !why.len; i++) {
+            if (!function_changes_check(&deployed->specs[i], spec, &why))
+                compose_error(c, (struct compose_at){0}, BYTES_FMT ": %s",
+                              BYTES_ARG(spec->stack.service), buf_cstr(&why));
+        }
+        buf_deinit(&why);
+    }
+    return c->errors.len == errors;
+}
+
 bool compose_build_request(struct get_plan *ret, struct compose_context *c,
                            const struct compose_project *project, const struct translated *services,
                            const struct translate_options *options)
@@ -237,5 +288,5 @@ bool compose_build_request(struct get_plan *ret, struct compose_context *c,
     if (!fits)
         compose_error(c, (struct compose_at){0}, "the stack's settings exceed %u MiB: split it",
                       FRAME_MAX_BYTES >> 20);
-    return fits;
+    return fits && check_functions(c, services, &options->mounts);
 }

@@ -35,7 +35,8 @@ struct compose_resolver {
 /* The name of each service's image, after a translation without images. */
 const struct bytes *compose_image_names(const struct translated *services, struct arena *mem);
 
-/* Whether the service with this full name depends on its deployed version: it has mounts, or is replayed. */
+/* Whether the service with this full name depends on its deployed version: it has mounts, it is replayed, or the
+ * stack has functions or queues. */
 bool compose_needs_deployed(const struct translated *services, struct bytes name);
 
 /*
@@ -49,7 +50,8 @@ bool compose_resolve(struct translated *services, struct compose_context *c,
                      const struct compose_resolver *resolver);
 
 /* Builds the request, which borrows from the arguments. The caller adds the origin, `adopt` and `remove_orphans`.
- * Returns false, with an error in c->errors, if the project is too large for one request. */
+ * Returns false, with an error in c->errors, if the project is too large for one request, or if it breaks the
+ * callers of a function or queue. */
 bool compose_build_request(struct get_plan *ret, struct compose_context *c,
                            const struct compose_project *project, const struct translated *services,
                            const struct translate_options *options);

@@ -39,6 +39,7 @@ kith_spec = static_library(
         'map_file.c',
         'relative_paths.c',
         'residency_file.c',
+        'function_changes.c',
         'role_file.c',
         'scenario.c',
         'schema.c',

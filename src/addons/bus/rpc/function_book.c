@@ -2,7 +2,8 @@
 
 #include "lib/base/mem.h"
 #include "lib/jsonschema/json_exact.h"
-#include "lib/jsonschema/schema_change.h"
+#include "lib/jsonschema/json_schema.h"
+#include "lib/jsonschema/schema_text.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -129,24 +130,13 @@ struct known_function *function_book_find(const struct function_book *b, struct 
 
 /* ---- schemas ---- */
 
-static struct json_schema *parse_schema(struct bytes text, struct buf *why)
-{
-    json_t *json = json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL);
-    struct json_schema *ret = json ? json_schema_new(json, JSON_SCHEMA_2020_12, why) : NULL;
-
-    if (!json)
-        buf_str(why, "its schema is not JSON");
-    json_decref(json);
-    return ret;
-}
-
 static bool matches_schema(struct json_schema **schema, struct bytes text, const json_t *value,
                            struct buf *why)
 {
     if (!text.len)
         return true;
     if (!*schema)
-        *schema = parse_schema(text, why);
+        *schema = schema_text_parse(text, why);
     json_t *plain = json_exact_approximate(value);
     bool allowed = *schema && json_schema_accepts(*schema, plain, why);
 
@@ -167,43 +157,6 @@ bool function_check_input(struct known_function *f, const json_t *arguments, str
 bool function_check_output(struct known_function *f, const json_t *result, struct buf *why)
 {
     return matches_schema(&f->output, f->spec.output, result, why);
-}
-
-/* Whether `wide` accepts every value that `narrow` does. */
-static bool is_superset(struct bytes wide, struct bytes narrow, struct buf *why)
-{
-    struct buf detail = {0};
-    struct json_schema *from = parse_schema(narrow.len ? narrow : bytes_str("true"), &detail);
-    struct json_schema *to = parse_schema(wide.len ? wide : bytes_str("true"), &detail);
-    bool ret = !from || !to || schema_change(from, to, &detail) != SCHEMA_INCOMPATIBLE;
-
-    if (!ret)
-        buf_str(why, buf_cstr(&detail));
-    json_schema_free(from);
-    json_schema_free(to);
-    buf_deinit(&detail);
-    return ret;
-}
-
-bool function_is_compatible(const struct function_spec *old, const struct function_spec *next,
-                            struct buf *why)
-{
-    if (!bytes_equal(old->input_type, next->input_type) ||
-        !bytes_equal(old->output_type, next->output_type)) {
-        buf_str(why, "its input_type or output_type is different");
-        return false;
-    }
-    if (!is_superset(next->input, old->input, why))
-        return false;
-    if (is_superset(old->output, next->output, why))
-        return true;
-    struct buf own = {0};
-
-    buf_printf(&own, "a result that existing callers do not expect: %s", buf_cstr(why));
-    buf_reset(why);
-    buf_str(why, buf_cstr(&own));
-    buf_deinit(&own);
-    return false;
 }
 
 /* ---- OpenAPI ---- */

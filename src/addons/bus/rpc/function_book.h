@@ -48,13 +48,6 @@ bool function_may_repeat(const struct known_function *f);
 bool function_check_input(struct known_function *f, const json_t *arguments, struct buf *why);
 bool function_check_output(struct known_function *f, const json_t *result, struct buf *why);
 
-/*
- * Whether `next` is backward compatible: it accepts all input that `old` accepts, and returns only results that `old`
- * could. Otherwise *why has a counterexample. Undecidable cases count as compatible.
- */
-bool function_is_compatible(const struct function_spec *old, const struct function_spec *next,
-                            struct buf *why);
-
 /* Returns a new OpenAPI 3.1 document with one path per function, as an HTTP gateway would serve it: POST
  * /shop.price, and /shop.price@2.0.0 for each further version. */
 json_t *function_book_openapi(const struct function_book *b);

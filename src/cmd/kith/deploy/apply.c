@@ -1,5 +1,4 @@
 /* `kith validate` and `kith apply`. */
-#include "addons/bus/rpc/function_book.h"
 #include "client/connection/wait.h"
 #include "client/deploy/digests.h"
 #include "client/deploy/preview.h"
@@ -8,6 +7,7 @@
 #include "cmd/kith/deploy/batch.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
+#include "formats/spec/function_changes.h"
 #include "formats/view/view_yaml.h"
 
 #include <stdlib.h>
@@ -64,38 +64,6 @@ static int wait_for_file(struct kith *k, const struct service_file *file, kith_t
 
 #define SERVICE_MS 1000 /* timeout for fetching a service's running version */
 
-static const struct function_spec *find_function(const struct function_spec *all, uint32_t n,
-                                                 struct bytes name)
-{
-    for (uint32_t i = 0; i < n; i++) {
-        if (bytes_equal(all[i].name, name))
-            return &all[i];
-    }
-    return NULL;
-}
-
-static unsigned long major_version(const struct function_spec *f)
-{
-    return strtoul((const char *)f->version.data, NULL, 10); /* stops at the first dot */
-}
-
-/* A change that breaks callers of the running version requires a new major version. */
-static int check_function(const struct function_spec *old, const struct function_spec *next)
-{
-    struct buf why = {0};
-    int status = KITH_DONE;
-
-    if (old && major_version(old) == major_version(next) &&
-        !function_is_compatible(old, next, &why))
-        status = kith_failed(BYTES_FMT " " BYTES_FMT
-                                       " would reject callers of the running version " BYTES_FMT
-                                       ": %s; use version %lu.0.0, or keep it compatible",
-                             BYTES_ARG(next->name), BYTES_ARG(next->version),
-                             BYTES_ARG(old->version), buf_cstr(&why), major_version(old) + 1);
-    buf_deinit(&why);
-    return status;
-}
-
 static int check_functions(struct kith *k, const struct service_file *file)
 {
     int status = KITH_DONE;
@@ -103,18 +71,18 @@ static int check_functions(struct kith *k, const struct service_file *file)
     for (uint32_t i = 0; status == KITH_DONE && i < file->count; i++) {
         const struct service_spec *next = &file->specs[i];
 
-        if (!next->functions_n)
+        if (!next->functions_n && !next->handlers_n)
             continue;
         struct conn_result reply = cli_request_once(
             k, WIRE_GET_SERVICES, &(struct get_services){.service = next->name}, SERVICE_MS);
         const struct services *all =
             reply.result == KITH_CLIENT_OK && reply.kind == WIRE_SERVICES ? reply.response : NULL;
         const struct service_spec *old = all && all->services_n ? all->services[0].spec : NULL;
+        struct buf why = {0};
 
-        for (uint32_t n = 0; old && status == KITH_DONE && n < next->functions_n; n++)
-            status = check_function(
-                find_function(old->functions, old->functions_n, next->functions[n].name),
-                &next->functions[n]);
+        if (old && !function_changes_check(old, next, &why))
+            status = kith_failed("%s", buf_cstr(&why));
+        buf_deinit(&why);
     }
     return status;
 }

@@ -85,6 +85,7 @@ static void read_export(struct schema_context *c, const struct schema_key *key,
 /* The keys that functions and queues share. */
 /* clang-format off */
 #define COMMON_KEYS                                                                                \
+    {"version", "version: 1.2.0", SCHEMA_CUSTOM, FIELD(version), .read = read_version},            \
     {"about", "about: what an order costs", SCHEMA_TEXT, FIELD(description), .min = 1,             \
      .max = HANDLER_SPEC_DESCRIPTION_MAX},                                                         \
     {"input", "input: {type: object}", SCHEMA_CUSTOM, FIELD(input), .read = read_schema,           \
@@ -101,7 +102,6 @@ static void read_export(struct schema_context *c, const struct schema_key *key,
 /* clang-format on */
 
 static const struct schema_key function_keys[] = {
-    {"version", "version: 1.2.0", SCHEMA_CUSTOM, FIELD(version), .read = read_version},
     {"path", "path: /price", SCHEMA_TEXT, FIELD(path), .min = 1, .max = HANDLER_SPEC_PATH_MAX},
     COMMON_KEYS,
     {"pure", "pure: true", SCHEMA_BOOL, FIELD(pure)},

@@ -141,6 +141,14 @@ refused("service_spec: functions; function_spec: name version about input output
 refused("function_spec: input_type output_type", "write on topic:b.price", "plain",
         functions={"b.price": {"input_type": "application/protobuf", "output_type": "image/png"}})
 
+accepted("bus_spec: shared http", "plain", messages={"shared": True, "http": True})
+accepted("service_spec: handlers; handler_spec: kind name path port export_to concurrency version about input output input_type"
+         " output_type pure idempotent deadline_ms tries backoff_ms topics", "cold", ports={"http": 80},
+         functions={"b.price": {"path": "/%0d%0a", "port": "http", "export": ["b"], "concurrency": 1024, "version": "99.0.0", "about": "B",
+                                "input": {"type": "object"}, "output": {"type": "number"}, "pure": True, "idempotent": True}},
+         queues={"b-orders": {"path": "/", "input_type": "text/plain", "output_type": "image/png", "deadline": DAY, "tries": 100,
+                              "backoff": [DAY], "topics": ["b.orders"]}})
+
 # ---- what the peer fills in: a file cannot state it. test/unit/core/control/access/test_authorize.c forges it on the wire ----
 
 refused("service_spec: `folder`", "folder", "plain", folder="b-shop")
@@ -155,6 +163,7 @@ refused("stack_member: docker_defaults singleton", "stack", "cold", stack={"name
 refused("network_spec: confined", "confined", "hostbox", network={"mode": "host", "confined": False})
 refused("mesh_spec: name_claim path_claim", "name_claim", "web", ingress={"host": "a.example", "name_claim": "0" * 26})
 refused("mesh_spec: aborts_by_default", "aborts_by_default", "web", aborts_by_default=True)
+refused("bus_spec: original", "original", "plain", messages={"original": "b-shop"})
 refused("mesh_share: tag_only", "traffic", "web", traffic={"b-later": {"tag_only": False}})
 refused("published_port: claimed_ms", "claimed_ms", "cold", network={"publish": [{"ports": "8081:80", "claimed_ms": 1}]})
 refused("container_spec: listens; port_map: inside port", "listens", "hostbox", container={"listens": [{"inside": 80, "port": FIXED}]})

@@ -13,6 +13,7 @@ unit_modules = [
     'scenario',
     'secret_keys',
     'relative_paths',
+    'function_changes',
     'service_file',
     'service_write',
     'units',

@@ -1,4 +1,4 @@
-/* The registry of functions: schemas, version compatibility and the OpenAPI document. */
+/* The registry of functions: schemas and the OpenAPI document. */
 #include "addons/bus/rpc/function_book.h"
 
 #include "test.h"
@@ -11,14 +11,6 @@ static const char told[] =
     "{\"name\": \"shop.price\", \"version\": \"1.2.0\", \"about\": \"what it costs\", \"input\": {\"$ref\": \"#/$defs/n\", \"$defs\": {\"n\": {\"type\": \"integer\"}}},"
     " \"output\": {\"minimum\": 0}, \"pure\": true, \"idempotent\": false},"
     "{\"name\": \"shop.sell\", \"version\": \"1.0.0\", \"about\": \"\", \"pure\": false, \"idempotent\": true}]}";
-
-static struct function_spec spec(const char *input, const char *output)
-{
-    return (struct function_spec){.name = bytes_str("s.f"),
-                                  .version = bytes_str("1.0.0"),
-                                  .input = bytes_str(input),
-                                  .output = bytes_str(output)};
-}
 
 static void declared_functions_are_found_with_their_schemas(void **state)
 {
@@ -45,30 +37,6 @@ static void declared_functions_are_found_with_their_schemas(void **state)
     json_decref(text);
     function_book_deinit(&book);
     buf_deinit(&why);
-}
-
-static void expect_change(const char *input, const char *output, const char *next_input,
-                          const char *next_output, const char *says)
-{
-    struct function_spec old = spec(input, output), next = spec(next_input, next_output);
-    struct buf why = {0};
-
-    assert_int_equal(function_is_compatible(&old, &next, &why), !says);
-    assert_string_equal(buf_cstr(&why), says ? says : "");
-    buf_deinit(&why);
-}
-
-/* Input may grow, output may shrink. */
-static void new_version_must_be_compatible_with_old_callers(void **state)
-{
-    (void)state;
-    expect_change("{\"const\": true}", "", "{\"type\": \"boolean\"}", "{\"type\": \"null\"}", NULL);
-    expect_change("{\"type\": \"boolean\"}", "", "{\"const\": true}", "",
-                  "for example false: false does not fit \"const\": true");
-    expect_change("", "{\"type\": \"boolean\"}", "", "{\"const\": true}", NULL);
-    expect_change(
-        "", "{\"const\": true}", "", "{\"type\": \"boolean\"}",
-        "a result that existing callers do not expect: for example false: false does not fit \"const\": true");
 }
 
 static void openapi_document_has_a_path_per_function(void **state)
@@ -99,7 +67,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(declared_functions_are_found_with_their_schemas),
-        cmocka_unit_test(new_version_must_be_compatible_with_old_callers),
         cmocka_unit_test(openapi_document_has_a_path_per_function),
     };
 
