@@ -107,6 +107,7 @@ kith_control_sources = files(
     'commands/command.c',
     'commands/command_history.c',
     'commands/decision.c',
+    'commands/bus_twins.c',
     'commands/deploy.c',
     'commands/release_data.c',
     'commands/release_drift.c',

@@ -5,6 +5,7 @@
 #include "core/control/catalog/service_data.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/catalog/transition.h"
+#include "core/control/commands/bus_twins.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
@@ -336,6 +337,22 @@ static void warn_of_constraints(struct cmd_txn *cmd, const struct apply *request
     }
 }
 
+static void warn_of_twins(struct cmd_txn *cmd, const struct apply *request)
+{
+    struct arena mem = {0};
+
+    for (uint32_t k = 0, warnings = 0; k < request->specs_n && warnings < WARNINGS_MAX; k++) {
+        const char *warning =
+            bus_twins_warning(&cmd->control->context.catalog, &request->specs[k], &mem);
+
+        if (warning)
+            buf_printf(&cmd->text, "; warning: " BYTES_FMT " %s", BYTES_ARG(request->specs[k].name),
+                       warning);
+        warnings += warning != NULL;
+    }
+    arena_deinit(&mem);
+}
+
 static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
@@ -357,6 +374,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         warn_of_omitted_data(cmd, request);
         warn_of_references(cmd, request);
         warn_of_protocols(cmd, request);
+        warn_of_twins(cmd, &d.request);
         warn_of_constraints(cmd, &d.request);
         warn_of_old_host(cmd, request);
         if (!request->deployment ||

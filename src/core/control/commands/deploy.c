@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/catalog/spec_items.h"
+#include "core/control/commands/bus_twins.h"
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/rehearsal_gate.h"
@@ -276,6 +277,7 @@ static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
     spec->dir_name = stack_data_name(spec->name, &spec->stack.id, p->mem);
     spec->stack.private_meta |= !bundle && current && current->stack.private_meta;
     choose_defaults(&p->c->catalog, spec, current, p->mem);
+    bus_twins_separate(&p->c->catalog, spec, current, p->mem);
     if (bundle && !seal_bundle(p, spec, current, bundle))
         return false;
     if (!bundle && !current && spec->container.attached && stack == p->deploy->stacks &&

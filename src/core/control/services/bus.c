@@ -53,7 +53,7 @@ bool bus_value_is_allowed(const struct service_spec *spec, struct bytes what)
     if (bytes_equal_str(what, "accounts") || bytes_equal_str(what, "certificate"))
         return bytes_equal_str(spec->name, BUS_SERVICE);
     if (bytes_equal_str(what, "functions"))
-        return spec->functions_n > 0;
+        return spec->functions_n || spec->bus.original.len;
     if (bytes_equal_str(what, "callable"))
         return bytes_equal_str(spec->name, BUS_RULE_HELPER);
     return bytes_equal_str(what, "authority") ||
