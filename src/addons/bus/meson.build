@@ -34,6 +34,7 @@ kith_bus = static_library(
         'rules/daemon/bus_rule_source.c',
         'rules/daemon/bus_rule_state.c',
         'rules/daemon/bus_tap.c',
+        'server/bus_enable.c',
         'server/bus_grow.c',
         'server/bus_grow_claim.c',
         'server/bus_grow_restore.c',

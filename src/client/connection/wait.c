@@ -65,6 +65,10 @@ static int poll_service(struct connection *conn, const struct wait *w, struct by
                                     BYTES_FMT
                                     " was rolled back, because the new version failed: " BYTES_FMT,
                                     BYTES_ARG(name), BYTES_ARG(r->rollback_reason));
+        if (w->fail_early && r->phase == PROGRESS_PHASE_FAILED)
+            return kith_failed(BYTES_FMT " does not start: " BYTES_FMT "; `kith logs " BYTES_FMT
+                                         "` shows the cause",
+                               BYTES_ARG(name), BYTES_ARG(r->waiting_for), BYTES_ARG(name));
         if (w->until_removed)
             buf_printf(line, "%s" BYTES_FMT " is being removed", comma, BYTES_ARG(name));
         else if (!r->settled && !(w->any_version && is_serving_old_version(r)))

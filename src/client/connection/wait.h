@@ -16,6 +16,7 @@ struct wait {
     const struct bytes *names;
     uint32_t names_n;
     bool fail_on_rollback; /* a new version was applied: fail if it is rolled back */
+    bool fail_early;       /* fail once the daemon does not expect waiting to help */
     bool until_removed;    /* wait until the services no longer exist */
     bool any_version;      /* healthy instances suffice, although an update has yet to begin */
 };

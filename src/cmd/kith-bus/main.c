@@ -16,6 +16,11 @@ static struct bus_topics args_as_topics(const struct kith *k)
     return (struct bus_topics){k->args.words, (uint32_t)k->args.words_n};
 }
 
+static int enable_bus(struct kith *k)
+{
+    return bus_enable(&k->conn);
+}
+
 static int cmd_messages_grow(struct kith *k)
 {
     return bus_grow(&k->conn, kith_word(k, 0), args_has(&k->args, FLAG_FORCE));
@@ -84,6 +89,7 @@ static int run_command(struct kith *k)
         {"rule do", serve_actions},
         {"send", bus_cmd_send},
         {"receive", bus_cmd_receive},
+        {"messages on", enable_bus},
         {"messages grow", cmd_messages_grow},
         {"messages join", join_topics},
         {"messages pass", serve_topics},

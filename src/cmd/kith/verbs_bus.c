@@ -2,6 +2,10 @@
 #include "cmd/kith/verbs.h"
 
 static const struct verb verbs[] = {
+    {"messages on", "", 0, 0, 0, "turn the message bus on",
+     "It runs on three hosts, or on one if there are fewer. A host without a recent nats-server downloads\n"
+     "Debian's. No daemon restarts. The default --timeout is 5m.\n",
+     "kith messages on", kith_bus},
     {"messages grow", "DIRECTORY", 1, 1, F(FORCE), "grow the message bus from one server to three",
      "The messages are kept in DIRECTORY meanwhile, and it is empty at the end. Publishing fails until the\n"
      "command has finished. If it is interrupted, repeat it with the same directory. --force abandons an\n"
@@ -21,7 +25,7 @@ static const struct verb verbs[] = {
      "With DIRECTORY it writes a key there. The key has all permissions, or those of SERVICE, or those of\n"
      "your token. If the token's rules are not about whole words, name what you will use with --topics and\n"
      "--streams. See docs/guides/secure/rbac.md.\n"
-     "The bus runs on hosts with `messages: on` in kithd.yaml. `messages: [mqtt, websocket]` also opens\n"
+     "`kith messages on` starts the bus. `messages: [mqtt, websocket]` in kithd.yaml also opens\n"
      "those protocols. A service's permissions are under `messages:` in its file.\n",
      "kith messages ./bus-key orders", kith_messages},
     {"send", "SUBJECT|QUEUE [TEXT | -]", 1, 2, F(ID) | F(LINES) | F(AFTER) | F(PRIORITY),

@@ -136,6 +136,7 @@ int bus_dead_create_stream(struct bus_link *b); /* Creates only the stream of de
 /* Applies a service that runs `kith-bus GROUP serve` with full access to the bus, unless it exists. */
 int bus_helper_apply(struct connection *conn, const char *name, const char *group);
 bool bus_has_service(struct connection *conn, const char *name);
+bool bus_needs_tag(struct connection *conn); /* see bus_service_needs_tag() */
 /* For a service that starts as root: connect to the local daemon, whose socket belongs to root, and then switch to
  * the service's own user id. */
 int bus_connect_local_daemon(struct connection *conn);
@@ -177,6 +178,8 @@ void bus_list_functions(struct connection *conn, struct bus_link *b, struct func
 /* The same, with its own connection to the bus if that is running and the caller may use it. */
 int bus_find_functions(struct connection *conn, struct function_book *ret);
 
+/* Starts the bus unless it exists, and waits until it can be used. */
+int bus_enable(struct connection *conn);
 /* Turns one server into three. Streams are saved in `directory` meanwhile, and a repeated call resumes from there. */
 int bus_grow(struct connection *conn, const char *directory, bool force);
 

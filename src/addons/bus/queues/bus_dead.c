@@ -106,7 +106,7 @@ int bus_apply_own_service(struct connection *conn, struct service_spec *spec, st
     spec->wants = wants;
     spec->wants_n = 1;
     spec->require = require;
-    spec->require_n = 1;
+    spec->require_n = bus_needs_tag(conn);
     spec->files = files;
     spec->files_n = bytes_equal_str(spec->name, BUS_RULE_HELPER) ? 4 : 3;
     spec->bus.enabled = true;
@@ -129,6 +129,15 @@ static int apply_service(struct connection *conn, const char *name, const char *
 
     spec.stop.grace_ms = BUS_DEFAULT_TIMEOUT_MS + 10000; /* Rules wait for their calls in flight. */
     return bus_apply_own_service(conn, &spec, argv, 3);
+}
+
+bool bus_needs_tag(struct connection *conn)
+{
+    const struct services *found = connection_query(
+        conn, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(BUS_SERVICE)},
+        WIRE_SERVICES, CONN_TIMEOUT_MS);
+
+    return bus_service_needs_tag(found && found->services_n ? found->services[0].spec : NULL);
 }
 
 bool bus_has_service(struct connection *conn, const char *name)

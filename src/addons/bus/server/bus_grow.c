@@ -16,7 +16,6 @@
 #include "addons/bus/rules/daemon/bus_rule.h"
 #include "client/connection/wait.h"
 #include "core/control/bus/bus_service.h"
-#include "core/control/catalog/spec_diff.h"
 #include "core/control/services/bus.h"
 #include "lib/base/subject.h"
 #include "lib/os/file.h"
@@ -223,6 +222,7 @@ static bool has_bus_tag(const struct member_info *m)
 /* Requires three live hosts with the bus enabled, so that the servers can form a majority. */
 static int check_hosts(struct grow *g)
 {
+    bool needs_tag = bus_needs_tag(g->conn);
     int status;
     const struct member_list *all = connection_request(
         g->conn, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
@@ -233,10 +233,11 @@ static int check_hosts(struct grow *g)
         return status;
     for (uint32_t i = 0; i < all->members_n; i++) {
         const struct member_info *m = &all->members[i];
+        bool is_eligible = !needs_tag || has_bus_tag(m);
 
-        if (has_bus_tag(m) && m->state == MEMBER_STATE_ALIVE)
+        if (is_eligible && m->state == MEMBER_STATE_ALIVE)
             n++;
-        else if (has_bus_tag(m) && m->state != MEMBER_STATE_LEFT)
+        else if (is_eligible && m->state != MEMBER_STATE_LEFT)
             down = m->name;
     }
     if (n >= BUS_SERVERS)
@@ -246,6 +247,8 @@ static int check_hosts(struct grow *g)
                            " does not answer, and the bus needs three hosts to grow: run this "
                            "again once it is back or has been replaced",
                            BYTES_ARG(down));
+    if (!needs_tag)
+        return kith_failed("the bus needs three hosts to grow, and the cluster has %u", n);
     return kith_failed("%u live hosts have messages enabled, and three are needed: set `messages: "
                        "on` in their kithd.yaml, and restart their daemons",
                        n);
@@ -272,16 +275,12 @@ static struct bytes add_cluster_section(struct bytes conf, struct arena *mem)
  * managing it. */
 static bool replace_default_spec(struct service_spec *spec)
 {
-    struct service_spec own;
+    unsigned variant;
 
-    for (unsigned variant = 0; variant <= BUS_VARIANTS; variant++) {
-        bus_service_fill(&own, 1, variant);
-        if (spec_same_process(spec, &own)) {
-            bus_service_fill(spec, BUS_SERVERS, variant);
-            return true;
-        }
-    }
-    return false;
+    if (spec->count != 1 || !bus_service_find_variant(spec, &variant))
+        return false;
+    bus_service_fill(spec, BUS_SERVERS, variant);
+    return true;
 }
 
 /* Extends a customized service to three servers, keeping its changes. */

@@ -1,6 +1,8 @@
 #include "core/control/bus/bus_service.h"
 
+#include "core/control/bus/bus_install.h"
 #include "core/control/bus/bus_store.h"
+#include "core/control/catalog/spec_diff.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/bus_series.h"
 #include "lib/base/default_ports.h"
@@ -58,9 +60,13 @@
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
     }
 
-static const struct bytes argv[] = {
-    TEXT("kith-bus"), TEXT("messages"),    TEXT("watch"), TEXT("${addr}:${port.http}"),
-    TEXT("--"),       TEXT("nats-server"), TEXT("-c"),    TEXT("nats.conf")};
+#define SERVER_ARGV(program)                                                                       \
+    {                                                                                              \
+        TEXT("kith-bus"), TEXT("messages"), TEXT("watch"), TEXT("${addr}:${port.http}"),           \
+            TEXT("--"), TEXT(program), TEXT("-c"), TEXT("nats.conf")                               \
+    }
+static const struct bytes argv[] = SERVER_ARGV(BUS_PROGRAM),
+                          installed_argv[] = SERVER_ARGV("${data}/" BUS_PROGRAM);
 /* The command line that runs the maintenance script of bus_store.h. */
 #define STORE_ARGV(verb, folder)                                                                   \
     {                                                                                              \
@@ -71,6 +77,14 @@ static const struct bytes prepare_single[] = STORE_ARGV("prepare", SINGLE_DIR),
                           prepare_clustered[] = STORE_ARGV("prepare", CLUSTERED_DIR),
                           keep_single[] = STORE_ARGV("keep", SINGLE_DIR),
                           keep_clustered[] = STORE_ARGV("keep", CLUSTERED_DIR);
+#define INSTALL_ARGV(servers, folder)                                                              \
+    {                                                                                              \
+        TEXT("sh"), TEXT("-c"), TEXT(BUS_INSTALL_SCRIPT), TEXT("sh"), TEXT("${data}"),             \
+            TEXT(servers), TEXT("sh"), TEXT(BUS_STORE_FILE), TEXT("prepare"),                      \
+            TEXT("${data}/" folder)                                                                \
+    }
+static const struct bytes install_single[] = INSTALL_ARGV("1", SINGLE_DIR),
+                          install_clustered[] = INSTALL_ARGV("3", CLUSTERED_DIR);
 #define STORE_CHECK(words)                                                                         \
     {                                                                                              \
         .kind = CHECK_KIND_EXEC, .argv = (words), .argv_n = STORE_ARGC, .interval_ms = 2000,       \
@@ -165,6 +179,7 @@ static void set_ports(struct service_spec *ret, unsigned listeners)
 void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned variant)
 {
     bool open_monitor = variant & BUS_OPEN_MONITOR;
+    unsigned files = variant & ~BUS_ANY_HOST;
 
     *ret = (struct service_spec){
         .name = bytes_str(BUS_SERVICE),
@@ -187,7 +202,7 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned varia
                          .argv_n = STORE_ARGC},
         .liveness = servers > 1 ? &liveness_clustered : NULL,
         .data = DATA_KIND_PERSISTENT,
-        .files = servers > 1 ? clustered_files[variant] : single_files[variant],
+        .files = servers > 1 ? clustered_files[files] : single_files[files],
         .files_n = open_monitor ? FILES_N - 1 : FILES_N,
         .bus = {.enabled = true, .streams = metered_streams, .streams_n = COUNT(metered_streams)},
         .require = required_tags,
@@ -195,6 +210,33 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned varia
         .distinct_hosts = true,
     };
     set_ports(ret, variant & BUS_LISTENERS);
+    if (variant & BUS_ANY_HOST) {
+        ret->argv = installed_argv;
+        ret->before_start.argv = servers > 1 ? install_clustered : install_single;
+        ret->before_start.argv_n = COUNT(install_single);
+        ret->require_n = 0;
+    }
+}
+
+bool bus_service_find_variant(const struct service_spec *spec, unsigned *ret)
+{
+    for (*ret = 0; *ret <= BUS_VARIANTS; ++*ret) {
+        struct service_spec own;
+
+        bus_service_fill(&own, spec->count, *ret);
+        if (spec_same_process(spec, &own))
+            return true;
+    }
+    return false;
+}
+
+bool bus_service_needs_tag(const struct service_spec *servers)
+{
+    for (uint32_t i = 0; servers && i < servers->require_n; i++) {
+        if (bytes_equal_str(servers->require[i].key, BUS_TAG))
+            return true;
+    }
+    return !servers;
 }
 
 const struct check_spec *bus_service_grown_liveness(void)
@@ -204,7 +246,7 @@ const struct check_spec *bus_service_grown_liveness(void)
 
 /* The process is root only until it has connected to the daemon's socket. Two concurrent instances would deliver
  * messages twice. */
-void bus_service_fill_bridge(struct service_spec *ret)
+void bus_service_fill_bridge(struct service_spec *ret, const struct service_spec *servers)
 {
     static const struct bytes words[] = {TEXT("kith-bus"), TEXT("messages"), TEXT("bridge")};
     static const struct bytes wants[] = {TEXT(BUS_SERVICE)};
@@ -219,7 +261,7 @@ void bus_service_fill_bridge(struct service_spec *ret)
         .wants = wants,
         .wants_n = COUNT(wants),
         .require = required_tags,
-        .require_n = COUNT(required_tags),
+        .require_n = bus_service_needs_tag(servers) ? COUNT(required_tags) : 0,
         .restart = {.backoff_ms = backoff_ms,
                     .backoff_ms_n = COUNT(backoff_ms),
                     .window_ms = 600000},

@@ -1,7 +1,6 @@
 #include "core/control/bus/bus_start.h"
 
 #include "core/control/bus/bus_service.h"
-#include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/commands/command.h"
 #include "core/control/common/context.h"
@@ -48,17 +47,11 @@ static unsigned wanted_variant(const struct context *c)
     return ret;
 }
 
-/* Returns whether the servers run Kith's unmodified specification, but in a different variant. */
-static bool is_other_variant(const struct service_spec *current, unsigned variant)
+static const struct service_spec *find_servers(const struct context *c)
 {
-    for (unsigned other = 0; current && other <= BUS_VARIANTS; other++) {
-        struct service_spec spec;
+    const struct service *s = catalog_find(&c->catalog, bytes_str(BUS_SERVICE));
 
-        bus_service_fill(&spec, current->count, other);
-        if (other != variant && spec_same_process(current, &spec))
-            return true;
-    }
-    return false;
+    return s ? target_spec(&c->catalog, s) : NULL;
 }
 
 static void apply_service(struct control *c, struct turn *t, const struct service_spec *spec)
@@ -80,7 +73,7 @@ static void start_bridge(struct bus_start *b, struct control *c, const struct co
     if (t->now_us < b->bridge_retry_us || !replication_needs_service(&bridges->replication, ctx, t))
         return;
     b->bridge_retry_us = t->now_us + BRIDGE_RETRY;
-    bus_service_fill_bridge(&spec);
+    bus_service_fill_bridge(&spec, find_servers(ctx));
     apply_service(c, t, &spec);
 }
 
@@ -100,10 +93,12 @@ void bus_start_tick(struct bus_start *b, struct control *c, const struct context
     }
     if (!hosts || t->now_us - b->stable_since_us < BUS_STABLE_TIME)
         return;
-    const struct service *s = catalog_find(&ctx->catalog, bytes_str(BUS_SERVICE));
-    const struct service_spec *current = s ? target_spec(&ctx->catalog, s) : NULL;
+    const struct service_spec *current = find_servers(ctx);
+    unsigned running = 0;
 
-    if (s && !is_other_variant(current, variant))
+    if (catalog_find(&ctx->catalog, bytes_str(BUS_SERVICE)) &&
+        (!current || !bus_service_find_variant(current, &running) ||
+         (running & ~BUS_ANY_HOST) == variant))
         return;
     b->stable_since_us = t->now_us; /* wait again, even if the apply fails */
     struct service_spec spec;
@@ -112,6 +107,6 @@ void bus_start_tick(struct bus_start *b, struct control *c, const struct context
                      current                ? current->count
                      : hosts >= BUS_SERVERS ? BUS_SERVERS
                                             : 1,
-                     variant);
+                     variant | (running & BUS_ANY_HOST));
     apply_service(c, t, &spec);
 }
