@@ -148,7 +148,7 @@ folders = [
     # layer 4
     'core/gossip', 'core/control', 'core/mesh', 'addons/bus/rpc', 'addons/earn',
     # layer 5
-    'lib/os', 'daemon/store', 'formats/spec', 'formats/view', 'api/query', 'addons/bus/replicator',
+    'lib/os', 'daemon/store', 'formats/spec', 'formats/view', 'api/query', 'addons/bus/replicator', 'addons/bus/gateway',
     # layer 6
     'core/peer', 'workload/runtime', 'formats/compose', 'addons/bus/rule_file', 'api/oidc', 'metrics/analysis',
     # layer 7

@@ -13,7 +13,7 @@ LAYERS = {
     "core/pki": 3, "core/auth": 3, "core/audit": 3, "core/state": 3, "metrics/forecast": 3, "addons/bus/rules": 3, "core/flags": 3, "lib/jsonschema": 3,
     "core/network": 3,
     "core/gossip": 4, "core/control": 4, "core/mesh": 4, "addons/bus/rpc": 4, "addons/earn": 4,
-    "lib/os": 5, "daemon/store": 5, "formats/spec": 5, "formats/view": 5, "api/query": 5, "addons/bus/replicator": 5,
+    "lib/os": 5, "daemon/store": 5, "formats/spec": 5, "formats/view": 5, "api/query": 5, "addons/bus/replicator": 5, "addons/bus/gateway": 5,
     "core/peer": 6, "workload/runtime": 6, "formats/compose": 6, "addons/bus/rule_file": 6, "api/oidc": 6, "metrics/analysis": 6,
     "daemon": 7, "sim": 7, "client/libkith": 7, "addons/profiler": 7, "client/remote": 7,
     "api/http": 8, "api/dns": 8, "workload/runner": 8, "workload/image": 8, "workload/storage": 8, "client/connection": 8, "client/diagnose": 8,
@@ -34,6 +34,7 @@ SAME_LAYER = {"core/auth": {"core/pki"}, "core/audit": {"core/pki"}, "daemon/sto
 # Directories that count as a part of another one, because each includes the other.
 PART_OF = {
     "api/model": "api/http",
+    "addons/bus/gateway/daemon": "addons/bus",
     "addons/bus/replicator/daemon": "addons/bus", "addons/bus/rpc/daemon": "addons/bus", "addons/bus/rules/daemon": "addons/bus",
 }
 

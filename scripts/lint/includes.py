@@ -14,7 +14,7 @@ LIBRARIES = {
     "lib/base": {"arpa"}, "core/wire": {"msgpack"}, "core/balance": {"stdatomic"},
     "core/pki": {"sodium", "arpa"}, "core/auth": {"sodium", "arpa"}, "core/audit": {"sodium"}, "core/state": {"sodium"}, "metrics/forecast": {"math"},
     "lib/jsonschema": {"jansson", "float"}, "lib/regex": {"pcre2"},
-    "core/gossip": {"zstd"}, "addons/bus/rpc": {"jansson"},
+    "core/gossip": {"zstd"}, "addons/bus/rpc": {"jansson"}, "addons/bus/gateway": {"jansson"},
     "lib/os": {"curl"}, "daemon/store": {"lmdb"}, "formats/spec": {"libfyaml", "jansson"}, "formats/view": {"jansson"},
     "formats/compose": {"yaml", "jansson"}, "api/oidc": {"jansson", "sodium"}, "metrics/analysis": {"jansson"},
     "client/diagnose": {"jansson"}, "client/admin": {"jansson"},
@@ -23,7 +23,7 @@ LIBRARIES = {
     "workload/image": {"curl", "jansson", "sodium", "zstd"},
     "workload/storage": {"jansson", "sodium"}, "client/remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
     "client/deploy": {"sodium"}, "client/docker": {"jansson"},
-    "addons/bus": {"gnutls", "jansson", "sodium"}, "addons/earn/daemon": {"jansson", "sodium"},
+    "addons/bus": {"gnutls", "jansson", "microhttpd", "sodium"}, "addons/earn/daemon": {"jansson", "sodium"},
     "cmd": {"sodium", "jansson"},
 }
 # Folders that a layer below would allow, and the design does not: the machine never reads the store.

@@ -37,6 +37,8 @@ TABLES = [
         "{VXLAN} | UDP | [clients of published ports](../concepts/networking.md#published-ports), inside WireGuard. Open only while a "
         "port is published | all hosts, on the interface `kithw*` only | fixed",
         "{RESOLVER} | TCP, UDP | DNS for containers on private networks | containers of the same host | fixed",
+        "{BUS_GATEWAY} | TCP | the [gateway of the message bus](../add-ons/http-gateway.md), while a service uses it | "
+        "services of the same host | fixed",
         "{PRIVATE_API} | TCP | the [HTTP API for containers](http-api.md#from-a-container) | containers of the same host | fixed",
         "{INGRESS}, {INGRESS_TLS} | TCP | the [ingress](../guides/deploy/ingress.md). Open only while a service has an ingress name, "
         "and {INGRESS_TLS} once there is a certificate | your users, and the CA for [HTTPS](../guides/deploy/https.md) | `kith ingress"

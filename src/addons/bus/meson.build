@@ -1,9 +1,25 @@
 # Layer 10: the NATS client, and the services of the message bus.
 # The pure parts below src/addons/bus are libraries of their own.
-kith_bus_deps = [kith_bus_replicator_dep, kith_bus_rpc_dep, kith_bus_rule_file_dep, kith_bus_wire_dep, kith_connection_dep, gnutls, jansson, sodium, version_dep]
+kith_bus_deps = [
+    kith_bus_gateway_dep, kith_bus_replicator_dep, kith_bus_rpc_dep, kith_bus_rule_file_dep, kith_bus_wire_dep, kith_connection_dep,
+    kith_network_dep, gnutls, jansson, microhttpd, sodium, version_dep,
+]
 kith_bus = static_library(
     'kith_bus',
     files(
+        'gateway/daemon/gateway_agent.c',
+        'gateway/daemon/gateway_bus.c',
+        'gateway/daemon/gateway_cache.c',
+        'gateway/daemon/gateway_call.c',
+        'gateway/daemon/gateway_feed.c',
+        'gateway/daemon/gateway_handler.c',
+        'gateway/daemon/gateway_http.c',
+        'gateway/daemon/gateway_ports.c',
+        'gateway/daemon/gateway_routes.c',
+        'gateway/daemon/gateway_serve.c',
+        'gateway/daemon/gateway_timer.c',
+        'gateway/daemon/gateway_worker.c',
+        'gateway/daemon/gateway_workflow.c',
         'nats/bus_holder.c',
         'nats/bus_link.c',
         'nats/bus_open.c',
@@ -25,6 +41,7 @@ kith_bus = static_library(
         'rpc/daemon/bus_function_file.c',
         'rpc/daemon/bus_functions.c',
         'rpc/daemon/bus_program.c',
+        'rpc/daemon/bus_reply.c',
         'rules/daemon/bus_rule_calls.c',
         'rules/daemon/bus_rule_do.c',
         'rules/daemon/bus_rule_out.c',

@@ -152,9 +152,10 @@ static bool find_private_name(const struct network_plan *plan, const struct plan
         return find_reverse(plan, client, q, name, draft, ret);
     bool in_domain = strip_suffix(&name, "." NAMES_DOMAIN);
     const struct plan_name host_api = {.address = range_resolver(plan->range)};
-    struct name_span found = bytes_equal_str(name, NAMES_HOST_API)
-                                 ? (struct name_span){&host_api, 1}
-                                 : network_names_find(plan, client, name);
+    struct name_span found =
+        bytes_equal_str(name, NAMES_HOST_API) || bytes_equal_str(name, NAMES_BUS_GATEWAY)
+            ? (struct name_span){&host_api, 1}
+            : network_names_find(plan, client, name);
 
     for (uint32_t i = 0; i < found.n && (q->type == DNS_A || q->type == DNS_ANY); i++) {
         uint32_t address = htonl(network_names_address(client, &found.names[i]));

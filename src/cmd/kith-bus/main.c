@@ -1,4 +1,5 @@
 /* kith-bus: the commands and the services of the message bus. */
+#include "addons/bus/gateway/daemon/gateway_serve.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/cli_request.h"
 
@@ -66,6 +67,11 @@ static int serve_bridge(struct kith *k)
     return bus_replicator_serve(cli_use_own_daemon(k));
 }
 
+static int serve_gateway(struct kith *k)
+{
+    return gateway_serve(cli_use_own_daemon(k), kith_word(k, 0));
+}
+
 static int run_command(struct kith *k)
 {
     static const struct {
@@ -94,6 +100,7 @@ static int run_command(struct kith *k)
         {"messages join", join_topics},
         {"messages pass", serve_topics},
         {"messages bridge", serve_bridge},
+        {"gateway serve", serve_gateway},
         {"messages watch", watch_server},
         {"bridge export", bus_cmd_export},
         {"functions", bus_cmd_functions},

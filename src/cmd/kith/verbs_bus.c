@@ -19,6 +19,7 @@ static const struct verb verbs[] = {
     {"messages pass", "TOPIC...", 1, 8, 0, "run the service kith-topics", NULL, NULL, kith_bus},
     {"messages watch", "ADDR:PORT -- PROGRAM [ARG...]", 2, ARGS_WORDS_MAX - 2, 0,
      "run a server of kith-nats, and close its dead connections", NULL, NULL, kith_bus},
+    {"gateway serve", "ADDR:PORT", 1, 1, 0, "run the service kith-gateway", NULL, NULL, kith_bus},
     {"messages bridge", "", 0, 0, 0, "run the service kith-bridge", NULL, NULL, kith_bus},
     {"messages", "[DIRECTORY [SERVICE]]", 0, 2, F(FORCE) | F(TOPICS) | F(STREAMS),
      "show the message bus, or write credentials for it",

@@ -10,6 +10,8 @@
 #define NAMES_DOMAIN "stack.kith"
 /* Where a container reaches the HTTP API of its host. It has the address of the resolver. */
 #define NAMES_HOST_API "api.kith.internal"
+/* The same for the gateway of the message bus. Only DNS has this name. */
+#define NAMES_BUS_GATEWAY "bus.kith.internal"
 
 struct name_span {
     const struct plan_name *names;

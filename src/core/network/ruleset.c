@@ -134,7 +134,7 @@ static const struct {
 /* In place of a port's number of backends. */
 #define BACKENDS_ASLEEP UINT32_MAX
 
-enum { HAS_CLIENT_TUNNEL = 1, HAS_SLEEPING_PORTS = 2 };
+enum { HAS_CLIENT_TUNNEL = 1, HAS_SLEEPING_PORTS = 2, HAS_BUS_GATEWAY = 4 };
 
 struct chain {
     const char *name, *hook, *rules;
@@ -175,7 +175,8 @@ static const struct chain chains[] = {
      "iifname \"kithv*\" ip daddr $range ip daddr != { $resolver, $mesh } "
      "iifgroup . ip daddr != @members drop\n"
      "iifname \"kithv*\" iifgroup @internal ip daddr != $range drop\n"
-     "ip daddr $gateway tcp dport $private_api_port drop\n"
+     "ip daddr $gateway tcp dport { $private_api_port, $bus_port } drop\n"
+     "iifname \"kithv*\" ip daddr $resolver tcp dport 80 dnat to $gateway:$bus_port\n"
      "iifname \"kithv*\" iifgroup != @internal ip daddr $resolver tcp dport $api_port "
      "dnat to $gateway:$private_api_port\n"
      "jump translate\n"
@@ -232,6 +233,11 @@ static const struct chain sleeping_chain = {
     "ct mark != $asleep accept\n"
     "tcp flags & (syn | ack) != syn accept\n"
     "limit rate 1000/second burst 1000 packets log group " PORT_TEXT(RULESET_LOG_GROUP) "\n"};
+
+/* While the bus's gateway starts, its port is closed. A client that gets no reset repeats its SYN, and so waits. */
+static const struct chain bus_gateway_chain = {
+    "awaiting_bus", "filter hook output priority raw",
+    "ip saddr $gateway tcp sport $bus_port tcp flags & (rst | ack) == rst | ack tcp sequence 0 drop\n"};
 
 /* kithc is the client tunnel. A packet keeps its mark when it is wrapped or unwrapped. */
 static const struct chain client_tunnel_chains[] = {
@@ -386,6 +392,7 @@ static uint32_t find_features(const struct network_plan *p)
 {
     uint32_t features = p->client_tunnel ? HAS_CLIENT_TUNNEL : 0;
 
+    features |= p->bus_gateway ? HAS_BUS_GATEWAY : 0;
     for (uint32_t i = 0; i < p->ports_n; i++)
         features |= p->ports[i].asleep ? HAS_SLEEPING_PORTS : 0;
     return features;
@@ -563,6 +570,7 @@ static void write_variables(struct buf *out, const struct ruleset *r)
     buf_printf(out, "define resolver_port = %d\ndefine seen = %u\n", PORT_RESOLVER, RULESET_MARK);
     buf_printf(out, "define api_port = %d\ndefine private_api_port = %d\n", PORT_HTTP_API,
                PORT_PRIVATE_API);
+    buf_printf(out, "define bus_port = %d\n", PORT_BUS_GATEWAY);
     buf_printf(out, "define vacant = %u\ndefine asleep = %u\n", RULESET_VACANT, RULESET_ASLEEP);
     buf_printf(out, "define peers = %u-%u\n", RULESET_PEER, RULESET_PEER + RULESET_PEERS_MAX - 1);
     buf_printf(out, "define any_peer = %s\n", ipv4_text(range_service_address(r->range, 0)).s);
@@ -620,6 +628,8 @@ void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes 
     write_chains(out, chains, COUNT(chains));
     if (r->features & HAS_SLEEPING_PORTS)
         write_chains(out, &sleeping_chain, 1);
+    if (r->features & HAS_BUS_GATEWAY)
+        write_chains(out, &bus_gateway_chain, 1);
     if (r->features & HAS_CLIENT_TUNNEL)
         write_chains(out, client_tunnel_chains, COUNT(client_tunnel_chains));
     ruleset_write_closed(out, TABLE, no_forward, no_forward_n);

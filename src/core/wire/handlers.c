@@ -91,6 +91,11 @@ bool handlers_have_kind(const struct service_spec *spec, enum handler_kind kind)
     return false;
 }
 
+bool handlers_need_gateway(const struct service_spec *spec)
+{
+    return spec && (spec->handlers_n || spec->bus.http);
+}
+
 struct bytes handler_bus_name(struct bytes stack, struct bytes name, struct arena *mem)
 {
     return bytes_str(arena_printf(mem, BYTES_FMT "%c" BYTES_FMT, BYTES_ARG(stack),

@@ -24,6 +24,7 @@
 /* Containers send their tokens here, also while kithd is down, so no unprivileged program may be able to bind it. It is
  * below the source ports of NFS and RPC clients. */
 #define PORT_PRIVATE_API 296
+#define PORT_BUS_GATEWAY 297 /* likewise; containers reach it at port 80 of bus.kith.internal */
 
 #define PORT_SERVICE_FIRST   20000
 #define PORT_SERVICE_LAST    29999

@@ -7,7 +7,7 @@
 
 /* The position gives the id, which is on disk: only append. */
 static const char *const builtins[] = {"kith-nats",   "kith-bus", "kith-rules", "kith-bridge",
-                                       "kith-topics", "kith-do",  "kith-acme"};
+                                       "kith-topics", "kith-do",  "kith-acme",  "kith-gateway"};
 #define BUILTINS_N (sizeof(builtins) / sizeof(*builtins))
 
 bool own_user_is_dedicated(uint32_t id)

@@ -83,6 +83,15 @@ static curl_socket_t open_unless_link_local(void *arg, curlsocktype purpose,
     return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
 }
 
+static int skip_time_wait(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+    (void)arg;
+    (void)purpose;
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1},
+                     sizeof(struct linger));
+    return CURL_SOCKOPT_OK;
+}
+
 static void set_connection_options(struct http_client *c, const struct http_call *call)
 {
     const struct curl_calls *curl = c->curl;
@@ -97,6 +106,10 @@ static void set_connection_options(struct http_client *c, const struct http_call
     curl->easy_setopt(c->easy, CURLOPT_CONNECT_ONLY, (long)call->connect_only);
     if (call->no_link_local)
         curl->easy_setopt(c->easy, CURLOPT_OPENSOCKETFUNCTION, open_unless_link_local);
+    if (call->no_time_wait)
+        curl->easy_setopt(c->easy, CURLOPT_SOCKOPTFUNCTION, skip_time_wait);
+    curl->easy_setopt(c->easy, CURLOPT_CONNECTTIMEOUT_MS,
+                      (long)(call->connect_timeout_us / KITH_MS));
     if (call->http2)
         curl->easy_setopt(c->easy, CURLOPT_HTTP_VERSION, http2);
 }
@@ -204,6 +217,7 @@ static struct http_response end_request(struct http_client *c, CURLcode code)
     struct http_response r = c->response;
     const char *type = NULL;
     curl_off_t after_s = 0;
+    long sent_bytes = 0;
 
     code = curl_calls_accept_eof(c->easy, code, c->error);
     r.failure = failure_of(code);
@@ -216,6 +230,8 @@ static struct http_response end_request(struct http_client *c, CURLcode code)
     }
     c->curl->easy_getinfo(c->easy, CURLINFO_CONTENT_TYPE, &type);
     c->curl->easy_getinfo(c->easy, CURLINFO_RETRY_AFTER, &after_s);
+    c->curl->easy_getinfo(c->easy, CURLINFO_REQUEST_SIZE, &sent_bytes);
+    r.was_sent = sent_bytes > 0;
     r.content_type = type ? type : "";
     r.retry_after_s = after_s > 0 ? after_s : 0;
     c->curl->multi_remove_handle(c->running_in->multi, c->easy);

@@ -28,12 +28,15 @@ struct http_call { /* borrowed until the function returns */
     bool no_link_local;           /* fail if the name resolves to a link-local address */
     bool own_connection;          /* no connection is reused */
     bool connect_only;            /* succeed once connected, without sending a request */
-    bool http2;                   /* without an upgrade from HTTP/1.1 */
+    bool
+        no_time_wait; /* close with a reset, so that many short connections do not use up the ports */
+    bool http2;       /* without an upgrade from HTTP/1.1 */
     /* For the whole request, including the body; at least 1 ms. KITH_NEVER for no timeout. */
     kith_time timeout_us;
-    size_t read_max_bytes; /* limit on the response body */
-    size_t kept_max_bytes; /* the rest is read and discarded; 0: all is kept */
-    void *owner;           /* copied to the response */
+    kith_time connect_timeout_us; /* 0: only `timeout_us` applies */
+    size_t read_max_bytes;        /* limit on the response body */
+    size_t kept_max_bytes;        /* the rest is read and discarded; 0: all is kept */
+    void *owner;                  /* copied to the response */
 };
 
 enum http_failure {
@@ -48,7 +51,8 @@ enum http_failure {
 struct http_response { /* borrowed until the client's next request */
     void *owner;
     bool cancelled;
-    long status; /* 0: there is no response */
+    bool was_sent; /* false: the server cannot have seen the request */
+    long status;   /* 0: there is no response */
     enum http_failure failure;
     const char *summary;      /* a static description of the failure */
     const char *why;          /* the same with details, such as the address */

@@ -47,10 +47,21 @@ void async_call_on_returned(struct async_call *call, kith_time now_us)
     call->unserved_us = 0;
 }
 
+bool async_call_on_lost(struct async_call *call, bool may_repeat, kith_time now_us)
+{
+    async_call_on_returned(call, now_us);
+    return ++call->losses < SENDS_MAX && may_repeat;
+}
+
+static kith_time timeout_of(const struct async_call *call)
+{
+    return call->timeout_us ? call->timeout_us : TIMEOUT_US;
+}
+
 static struct call_plan plan_by_heartbeats(const struct async_call *call, bool may_repeat)
 {
     bool may_retry = may_repeat && call->losses + 1 < SENDS_MAX;
-    struct call_plan timed_out = {call->sent_us + TIMEOUT_US, WHY_TIMEOUT},
+    struct call_plan timed_out = {call->sent_us + timeout_of(call), WHY_TIMEOUT},
                      lost = {call->heartbeat_us + UNSERVED_US,
                              call->has_heartbeat ? WHY_WORKER_LOST : WHY_NOT_ACCEPTED};
 
@@ -72,7 +83,7 @@ struct call_plan async_call_plan(const struct async_call *call, struct call_trai
     if (traits.has_heartbeats || call->has_heartbeat)
         return plan_by_heartbeats(call, traits.may_repeat);
     return (struct call_plan){(response_us > call->sent_us ? response_us : call->sent_us) +
-                                  TIMEOUT_US,
+                                  timeout_of(call),
                               traits.may_repeat && !call->losses ? NULL : WHY_TIMEOUT};
 }
 

@@ -41,6 +41,7 @@ struct async_call { /* A zeroed struct is due to be sent. */
     kith_time sent_us;      /* Start of the timeout. */
     kith_time heartbeat_us; /* The last heartbeat, or the time of sending. */
     kith_time unserved_us;  /* Since when there are no responders; otherwise 0. */
+    kith_time timeout_us;   /* Optional, in place of the 30 s. */
     unsigned losses;
     bool in_flight, has_heartbeat;
 };
@@ -50,6 +51,8 @@ void async_call_on_heartbeat(struct async_call *call, bool queued, kith_time now
 /* The call was not run, because there are no responders or a worker returned it. It is retried shortly. */
 void async_call_on_no_responders(struct async_call *call, kith_time now_us);
 void async_call_on_returned(struct async_call *call, kith_time now_us);
+/* The attempt has ended without a result, and may have run. Returns whether it is retried shortly. */
+bool async_call_on_lost(struct async_call *call, bool may_repeat, kith_time now_us);
 
 struct call_plan {
     kith_time at_us;     /* When to act, unless a heartbeat or response arrives first. */

@@ -76,20 +76,25 @@ void call_cache_free(struct call_cache *c)
     mem_free(c);
 }
 
-static struct bytes start_key(struct call_cache *c, const struct function_spec *f)
+static struct bytes start_key(struct buf *out, const struct function_spec *f)
 {
-    buf_reset(&c->key);
-    buf_printf(&c->key, BYTES_FMT "@" BYTES_FMT " ", BYTES_ARG(f->name), BYTES_ARG(f->version));
-    return buf_bytes(&c->key);
+    buf_reset(out);
+    buf_printf(out, BYTES_FMT "@" BYTES_FMT " ", BYTES_ARG(f->name), BYTES_ARG(f->version));
+    return buf_bytes(out);
+}
+
+void call_key_print(struct buf *out, struct call_key key)
+{
+    start_key(out, key.function);
+    if (key.arguments)
+        json_exact_write(out, key.arguments, JSON_SORT_KEYS | JSON_COMPACT);
+    else
+        buf_append(out, key.binary.data, key.binary.len);
 }
 
 static struct entry *find_entry(struct call_cache *c, struct call_key key)
 {
-    start_key(c, key.function);
-    if (key.arguments)
-        json_exact_write(&c->key, key.arguments, JSON_SORT_KEYS | JSON_COMPACT);
-    else
-        buf_append(&c->key, key.binary.data, key.binary.len);
+    call_key_print(&c->key, key);
     return TREE_FIND(entry_tree, &c->all, &(struct entry){.key = buf_bytes(&c->key)});
 }
 
@@ -142,7 +147,7 @@ void call_cache_retain(struct call_cache *c, const struct function_book *b)
         bool known = kept.len && bytes_starts(e->key, kept);
 
         for (size_t i = 0; i < b->count && !known; i++) {
-            kept = start_key(c, &b->all[i]->spec);
+            kept = start_key(&c->key, &b->all[i]->spec);
             known = bytes_starts(e->key, kept);
         }
         if (!known)

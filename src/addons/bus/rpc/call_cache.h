@@ -19,6 +19,9 @@ struct call_key {
     struct bytes binary;
 };
 
+/* Replaces *out with a text that is equal for equal keys. */
+void call_key_print(struct buf *out, struct call_key key);
+
 struct call_cache *call_cache_new(size_t bytes); /* Capacity for keys and results. */
 void call_cache_free(struct call_cache *c);      /* Accepts NULL. */
 

@@ -115,3 +115,25 @@ void call_route_print_prefix(struct buf *out, const struct known_function *f, en
         buf_printf(out, "_%" PRIu64 "_%" PRIu64, f->version.parts[1], f->version.parts[2]);
     buf_byte(out, '.');
 }
+
+const char *call_route_format_subject(struct buf *out, const struct known_function *f,
+                                      enum call_scope scope)
+{
+    buf_reset(out);
+    call_route_print_prefix(out, f, scope);
+    buf_append(out, f->spec.name.data, f->spec.name.len);
+    return buf_cstr(out);
+}
+
+bool call_route_serves(const struct known_function *f, struct bytes subject)
+{
+    if (!bytes_starts(subject, bytes_str(SUBJECT_VERSIONED)))
+        return !f->needs_range && bytes_equal(subject, f->spec.name);
+    struct buf text = {0};
+    bool serves =
+        bytes_equal_str(subject, call_route_format_subject(&text, f, CALL_EXACT_VERSION)) ||
+        bytes_equal_str(subject, call_route_format_subject(&text, f, CALL_MAJOR_VERSION));
+
+    buf_deinit(&text);
+    return serves;
+}

@@ -39,5 +39,10 @@ bool call_route_next(struct call_route *r, const struct function_book *b);
 /* Appends what precedes the function's name in the subject. `f` may be NULL for CALL_ANY_VERSION. */
 void call_route_print_prefix(struct buf *out, const struct known_function *f,
                              enum call_scope scope);
+/* Replaces *out with the whole subject, and returns it. */
+const char *call_route_format_subject(struct buf *out, const struct known_function *f,
+                                      enum call_scope scope);
+/* Whether a worker of this version subscribes to the subject. */
+bool call_route_serves(const struct known_function *f, struct bytes subject);
 
 #endif

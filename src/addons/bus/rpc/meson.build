@@ -5,6 +5,7 @@ kith_bus_rpc_sources = files(
     'call_graph.c',
     'call_route.c',
     'function_book.c',
+    'function_payload.c',
     'version_range.c',
 )
 kith_bus_rpc_deps = [

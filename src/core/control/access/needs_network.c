@@ -107,7 +107,7 @@ static unsigned find_reserved_port(struct needs *n, const struct published_port 
     const struct published_port reserved[] = {
         {.port = PORT_MESH, .extra_ports = PORT_RELAY - PORT_MESH, .protocol = p->protocol},
         {.port = PORT_VXLAN, .protocol = PORT_PROTOCOL_UDP},
-        {.port = PORT_PRIVATE_API},
+        {.port = PORT_PRIVATE_API, .extra_ports = PORT_BUS_GATEWAY - PORT_PRIVATE_API},
         {.port = ingress.http_port},
         {.port = ingress.https_port}};
     const struct published_port *found =

@@ -268,3 +268,31 @@ void bus_service_fill_bridge(struct service_spec *ret, const struct service_spec
         .stop = {.grace_ms = 2000},
     };
 }
+
+/* It starts as root for the daemon's socket and its port. Its health port is open only while it can serve. */
+void bus_service_fill_gateway(struct service_spec *ret)
+{
+    static const struct bytes words[] = {TEXT("kith-bus"), TEXT("gateway"), TEXT("serve"),
+                                         TEXT("${addr}:${port.health}")};
+    static const struct port_spec health[] = {{.name = TEXT("health")}};
+
+    *ret = (struct service_spec){
+        .name = bytes_str(BUS_GATEWAY),
+        .every_host = true,
+        .argv = words,
+        .argv_n = COUNT(words),
+        .user = bytes_str("root"),
+        .ports = health,
+        .ports_n = COUNT(health),
+        .check = {.kind = CHECK_KIND_TCP,
+                  .port = health[0].name,
+                  .interval_ms = 1000,
+                  .timeout_ms = 1000,
+                  .failure_threshold = 10,
+                  .success_threshold = 1},
+        .restart = {.backoff_ms = backoff_ms,
+                    .backoff_ms_n = COUNT(backoff_ms),
+                    .window_ms = 600000},
+        .stop = {.grace_ms = 40000},
+    };
+}

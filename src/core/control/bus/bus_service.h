@@ -46,5 +46,7 @@ const struct check_spec *bus_service_grown_liveness(void);
 void bus_service_fill_bridge(struct service_spec *ret, const struct service_spec *servers);
 /* Whether the bus runs only on hosts with BUS_TAG, and so its other services do too. `servers` may be NULL. */
 bool bus_service_needs_tag(const struct service_spec *servers);
+/* The service BUS_GATEWAY. *ret points to static data. */
+void bus_service_fill_gateway(struct service_spec *ret);
 
 #endif

@@ -6,9 +6,13 @@
 #include "core/control/common/context.h"
 #include "core/control/federation/bridges.h"
 #include "core/control/services/bus.h"
+#include "core/control/services/gateway_status.h"
 
 #define AUTHOR       "messages"
 #define BRIDGE_RETRY (3 * KITH_SEC)
+/* Time for the gateways to finish their calls and to tidy up, and for a new deploy to reuse them. */
+#define GATEWAY_LINGER (15 * KITH_SEC)
+#define GATEWAY_RETRY  (3 * KITH_SEC)
 
 static bool is_eligible(const struct member *host)
 {
@@ -77,6 +81,48 @@ static void start_bridge(struct bus_start *b, struct control *c, const struct co
     apply_service(c, t, &spec);
 }
 
+static bool is_first_live_member(const struct context *c)
+{
+    const struct member *m = members_first(c->catalog.members);
+
+    while (m && m->state != MEMBER_STATE_ALIVE)
+        m = members_next(c->catalog.members, m);
+    return m && ulid_equal(&m->id, &c->self);
+}
+
+static void remove_service(struct control *c, struct turn *t, const char *name)
+{
+    struct buf payload = {0};
+    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
+
+    change_encode(&payload, &(struct change){.kind = COMMAND_KIND_RM, .service = bytes_str(name)});
+    in.payload = buf_bytes(&payload);
+    command_change(c, t, &in);
+    buf_deinit(&payload);
+}
+
+static void reconcile_gateway(struct bus_start *b, struct control *c, const struct context *ctx,
+                              struct turn *t)
+{
+    bool wanted = gateway_is_wanted(&ctx->catalog);
+    struct service_spec spec;
+
+    if (wanted == (gateway_find(&ctx->catalog) != NULL) || !is_first_live_member(ctx)) {
+        b->gateway_due_us = 0;
+        return;
+    }
+    if (!b->gateway_due_us)
+        b->gateway_due_us = t->now_us + (wanted ? 0 : GATEWAY_LINGER);
+    if (t->now_us < b->gateway_due_us)
+        return;
+    b->gateway_due_us = t->now_us + GATEWAY_RETRY;
+    bus_service_fill_gateway(&spec);
+    if (wanted)
+        apply_service(c, t, &spec);
+    else
+        remove_service(c, t, BUS_GATEWAY);
+}
+
 void bus_start_tick(struct bus_start *b, struct control *c, const struct context *ctx,
                     struct bridges *bridges, struct turn *t)
 {
@@ -86,6 +132,8 @@ void bus_start_tick(struct bus_start *b, struct control *c, const struct context
 
     if (bridges->links && !ctx->leaving && !ctx->halting)
         start_bridge(b, c, ctx, bridges, t);
+    if (!ctx->leaving && !ctx->halting)
+        reconcile_gateway(b, c, ctx, t);
     if (hosts != b->eligible_hosts || variant != b->variant) {
         b->eligible_hosts = hosts;
         b->variant = variant;

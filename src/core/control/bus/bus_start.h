@@ -7,7 +7,8 @@
  * closed as long as no user has changed the servers' configuration.
  *
  * The service BUS_BRIDGE is applied once streams or queues must cross a bridge (federation/replication.h). It removes
- * itself when none are left.
+ * itself when none are left. BUS_GATEWAY is applied while the bus exists and some service uses the gateway, and is
+ * removed after that.
  */
 #include "core/state/turn.h"
 
@@ -23,6 +24,7 @@ struct bus_start { /* zero-initialize before use */
     unsigned variant;
     kith_time stable_since_us;
     kith_time bridge_retry_us; /* BUS_BRIDGE is not applied again before this time */
+    kith_time gateway_due_us;  /* when BUS_GATEWAY is applied or removed; 0: it is as wanted */
 };
 
 /* Call once a second. `c` is only used to submit commands. */

@@ -10,6 +10,7 @@
 #include "core/state/state.h"
 #include "core/wire/gen/release.h"
 #include "core/wire/gen/service.h"
+#include "core/wire/handlers.h"
 #include "lib/base/mem.h"
 
 #include <assert.h>
@@ -276,6 +277,7 @@ static void service_free(struct catalog *c, struct service *s)
     c->autoscaled_n -= s->autoscaled;
     c->with_backup_n -= s->has_backup;
     c->with_copies_n -= s->has_copies;
+    c->gateway_users_n -= s->uses_gateway;
     if (s->dirty)
         clear_dirty(c, s);
     catalog_dequeue_advance(c, s);
@@ -405,6 +407,11 @@ static void replace_content_ref(struct content **ref, struct content *c)
     content_release(previous);
 }
 
+static bool declares_functions(const struct service_spec *spec)
+{
+    return spec && (spec->functions_n || spec->handlers_n);
+}
+
 /* Updates the flags and claims that follow from the service's versions. `target` may be NULL. */
 static void index_versions(struct catalog *c, struct service *s, const struct service_spec *target)
 {
@@ -421,6 +428,10 @@ static void index_versions(struct catalog *c, struct service *s, const struct se
     c->autoscaled_n += s->autoscaled;
     c->with_backup_n += s->has_backup;
     c->with_copies_n += s->has_copies;
+    c->gateway_users_n -= s->uses_gateway;
+    s->uses_gateway = handlers_need_gateway(target) || handlers_need_gateway(serving);
+    s->has_functions = declares_functions(target) || declares_functions(serving);
+    c->gateway_users_n += s->uses_gateway;
     if ((target && target->network.mode == NETWORK_MODE_PRIVATE) ||
         (serving && serving->network.mode == NETWORK_MODE_PRIVATE))
         s->uses_network = c->uses_networks = true;

@@ -62,19 +62,21 @@ struct service {
      * `stable_count` counts the instances that are running and not `warming_up`, or exited successfully.
      * `surplus_count` counts the running instances beyond one per slot. */
     uint32_t stable_count, surplus_count;
-    bool has_row : 1;      /* has a service row; otherwise only other rows refer to it */
-    bool undecodable : 1;  /* its row is from a newer release, so the service is left untouched */
-    bool has_count : 1;    /* has a count row */
-    bool has_verdict : 1;  /* the target version has been marked good or bad (version_check.h) */
-    bool is_job : 1;       /* is a job (job_runs.h) */
-    bool autoscaled : 1;   /* has `scale:` */
-    bool has_backup : 1;   /* has `backup:` */
-    bool has_copies : 1;   /* has `data: {copies: N}`, or is `replicated` */
-    bool replicated : 1;   /* is in a realm that copies data to another cluster */
-    bool uses_network : 1; /* has or had a private network; control/network clears the flag */
-    bool dirty : 1;        /* changed since the scheduler last examined it */
-    bool unsettled : 1;    /* another version than the target may serve (transition.h) */
-    bool advance_due : 1;  /* is in `advance_queue` */
+    bool has_row : 1;       /* has a service row; otherwise only other rows refer to it */
+    bool undecodable : 1;   /* its row is from a newer release, so the service is left untouched */
+    bool has_count : 1;     /* has a count row */
+    bool has_verdict : 1;   /* the target version has been marked good or bad (version_check.h) */
+    bool is_job : 1;        /* is a job (job_runs.h) */
+    bool autoscaled : 1;    /* has `scale:` */
+    bool has_backup : 1;    /* has `backup:` */
+    bool has_copies : 1;    /* has `data: {copies: N}`, or is `replicated` */
+    bool has_functions : 1; /* declares functions or handlers */
+    bool uses_gateway : 1;  /* has handlers, or `messages: {http: true}` */
+    bool replicated : 1;    /* is in a realm that copies data to another cluster */
+    bool uses_network : 1;  /* has or had a private network; control/network clears the flag */
+    bool dirty : 1;         /* changed since the scheduler last examined it */
+    bool unsettled : 1;     /* another version than the target may serve (transition.h) */
+    bool advance_due : 1;   /* is in `advance_queue` */
     /* caches whether this peer is its coordinator (scheduler.h); 0 if unknown */
     uint8_t coordinator_cache;
     uint8_t migration_refs_n;
@@ -122,6 +124,7 @@ struct catalog {
     uint32_t with_row_n, autoscaled_n, with_backup_n,
         /* Numbers of services with `has_row`, `autoscaled`, `has_backup` and `has_copies`. */
         with_copies_n;
+    uint32_t gateway_users_n;          /* services with `uses_gateway` */
     bool uses_networks;                /* some service may have the `uses_network` flag */
     struct sorted_list dirty_services; /* the scheduler's work queue, sorted by id */
     struct sorted_list advance_queue;  /* the work queue of serving_advance(), sorted by id */

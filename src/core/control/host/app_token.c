@@ -48,6 +48,12 @@ static struct token_key make_token_key(const struct context *c, const struct loc
     return key;
 }
 
+struct key32 app_token_hash(const struct context *c, const struct local_instance *i)
+{
+    return i->token_created_ms && spec_uses_variable(i->spec, "token") ? make_token_key(c, i).hash
+                                                                       : (struct key32){{0}};
+}
+
 static void revoke_own_token(const struct context *c, struct turn *t,
                              const struct local_instance *i)
 {

@@ -15,6 +15,8 @@ void app_token_renew(const struct context *c, struct turn *t, struct local_insta
 void app_token_restore(const struct context *c, struct local_instance *i);
 /* Call when the phase may have changed. Writes the token's row while starting, and deletes it when idle. */
 void app_token_sync(const struct context *c, struct turn *t, const struct local_instance *i);
+/* Returns the hash of the token of the instance's process, or zero if it has none. */
+struct key32 app_token_hash(const struct context *c, const struct local_instance *i);
 /* Decodes the instance and creation time from a row of table app_token. Returns false if the row is invalid. */
 bool app_token_read(const struct row *row, struct ulid *ret_instance, int64_t *ret_made_ms);
 /* Revokes this host's tokens that have no process, for example after a power loss. */

@@ -5,7 +5,8 @@
  * on each port that the update newly routes to. The health check may well test a different port, so a mistyped port
  * would otherwise replace every working instance. Such a version is rolled back like one that never becomes healthy.
  *
- * A service that a release adds waits for its main port behind the ingress in the same way.
+ * A service that a release adds waits for its main port behind the ingress in the same way. So do both for
+ * the ports of their handlers, and then until the bus's gateway on this host can call them.
  */
 #include "core/wire/event.h"
 #include "lib/base/time.h"
@@ -14,11 +15,12 @@ struct context;
 struct local_instance;
 struct turn;
 
-struct route_wait {    /* zeroed: not waiting */
-    kith_time next_us; /* the next attempt to connect */
-    uint32_t port;     /* index in the instance's ports */
-    bool reported;     /* the instance's row names the port */
-    bool on_loopback;  /* the port is open, but not on the instance's address */
+struct route_wait {              /* zeroed: not waiting */
+    kith_time next_us;           /* the next attempt to connect */
+    uint32_t port;               /* index in the instance's ports */
+    const char *gateway_problem; /* static; the port is open, but its handlers cannot be called */
+    bool reported;               /* the instance's row names the port */
+    bool on_loopback;            /* the port is open, but not on the instance's address */
 };
 
 static inline bool route_wait_is_active(const struct route_wait *w)

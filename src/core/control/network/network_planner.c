@@ -17,6 +17,7 @@
 #include "core/control/network/attachment.h"
 #include "core/control/network/network.h"
 #include "core/control/network/port_claims.h"
+#include "core/control/services/gateway_status.h"
 #include "core/network/network_names.h"
 #include "core/network/network_range.h"
 #include "core/network/remote_names.h"
@@ -864,6 +865,7 @@ void network_planner_fill(struct network_planner *p, struct network_plan *plan)
 {
     struct builder b = {.planner = p, .catalog = &p->context->catalog, .plan = plan};
 
+    plan->bus_gateway = gateway_is_wanted(b.catalog);
     fill_peers(&b);
     find_containers(&b);
     struct plan_service *services = fill_services(&b);

@@ -21,6 +21,7 @@
 #include "core/state/journal.h"
 #include "core/state/loads.h"
 #include "core/wire/frame.h"
+#include "core/wire/handlers.h"
 #include "core/wire/text.h"
 
 #include <string.h>
@@ -146,6 +147,23 @@ static struct bytes describe_crashes(const struct catalog *c, const struct servi
     return wire_text_sanitize(mem, bytes_str(text), SERVICE_INFO_PROBLEM_MAX);
 }
 
+static void list_functions(const struct service_spec *spec, struct service_info *info,
+                           struct arena *mem)
+{
+    struct function_spec *all =
+        arena_array(mem, spec->functions_n + spec->handlers_n, sizeof(*all));
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < spec->functions_n; i++)
+        all[n++] = spec->functions[i];
+    for (uint32_t i = 0; i < spec->handlers_n; i++) {
+        if (spec->handlers[i].kind == HANDLER_KIND_FUNCTION)
+            all[n++] = handler_as_function(spec->stack.name, &spec->handlers[i], mem);
+    }
+    info->functions = all;
+    info->functions_n = n < SERVICE_INFO_FUNCTIONS_MAX_ITEMS ? n : SERVICE_INFO_FUNCTIONS_MAX_ITEMS;
+}
+
 static void fill_service(const struct endpoint_set *ep, const struct scheduler *scheduler,
                          const struct context *c, const struct turn *t, const struct service *s,
                          const struct get_services *request, struct service_info *info,
@@ -192,10 +210,8 @@ static void fill_service(const struct endpoint_set *ep, const struct scheduler *
         info->digest = spec->container.digest;
     }
     info->has_slo = spec && (spec->sla.available_ppm || spec->sla.latency_p95_ms);
-    if (spec && request->functions) {
-        info->functions = spec->functions;
-        info->functions_n = spec->functions_n;
-    }
+    if (spec && request->functions)
+        list_functions(spec, info, mem);
     if (service_is_per_host(s))
         info->count = service_desired_count(&c->catalog, s);
     list_ignored_needs(c, s, info, mem);

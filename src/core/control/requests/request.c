@@ -3,6 +3,7 @@
 #include "core/auth/authority.h"
 #include "core/control/alerts/alert_requests.h"
 #include "core/control/bus/bus_request.h"
+#include "core/control/bus/gateway_plan.h"
 #include "core/control/commands/batches.h"
 #include "core/control/commands/command.h"
 #include "core/control/commands/command_history.h"

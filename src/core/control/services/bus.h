@@ -21,10 +21,11 @@
 /* Prefix of the reply subjects of RPC calls; the function name follows (addons/bus/nats/nats_inbox.h). */
 #define BUS_REPLY       "_INBOX.*.*.*.*."
 #define BUS_SERVICE     "kith-nats"
-#define BUS_HELPER      "kith-bus"    /* moves dead letters; has all permissions */
-#define BUS_RULE_HELPER "kith-rules"  /* runs stream rules; has all permissions */
-#define BUS_BRIDGE      "kith-bridge" /* replicates messages between clusters */
-#define BUS_MQTT        "mqtt"        /* this and the next: optional ports of BUS_SERVICE */
+#define BUS_HELPER      "kith-bus"     /* moves dead letters; has all permissions */
+#define BUS_RULE_HELPER "kith-rules"   /* runs stream rules; has all permissions */
+#define BUS_BRIDGE      "kith-bridge"  /* replicates messages between clusters */
+#define BUS_GATEWAY     "kith-gateway" /* serves functions and queues by HTTP, on every host */
+#define BUS_MQTT        "mqtt"         /* this and the next: optional ports of BUS_SERVICE */
 #define BUS_WEBSOCKET   "websocket"
 #define BUS_OPERATOR    "$operator" /* a user with all permissions; not a valid service name */
 

@@ -2,6 +2,7 @@
 
 #include "addons/bus/rpc/call_cache.h"
 #include "addons/bus/rpc/daemon/bus_function_file.h"
+#include "addons/bus/rpc/daemon/bus_reply.h"
 #include "core/control/services/bus.h" /* BUS_ALIVE */
 #include "lib/jsonschema/json_exact.h"
 
@@ -192,7 +193,7 @@ bool caller_is_stream_ack(const struct nats_frame *f)
 
 bool caller_is_refused(const struct call_route *route, const struct nats_frame *f, struct buf *why)
 {
-    struct bytes error = nats_frame_header(nats_frame_lines(f->headers), "Nats-Service-Error");
+    struct bytes error = nats_frame_header(nats_frame_lines(f->headers), BUS_ERROR_TEXT);
     const struct known_function *known = route->function;
 
     if (nats_frame_status(f) == NO_RESPONDERS && known)

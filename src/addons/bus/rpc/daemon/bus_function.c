@@ -8,10 +8,9 @@
 #include "addons/bus/rpc/call_route.h"
 #include "addons/bus/rpc/daemon/bus_function_file.h"
 #include "addons/bus/rpc/daemon/bus_program.h"
-#include "core/control/services/bus.h" /* BUS_ALIVE */
-#include "lib/base/ascii.h"
+#include "addons/bus/rpc/daemon/bus_reply.h"
+#include "addons/bus/rpc/function_payload.h"
 #include "lib/base/mem.h"
-#include "lib/jsonschema/json_exact.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -19,13 +18,11 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #define RUNNING_MAX    32   /* Concurrent programs. */
 #define JOBS_MAX       1024 /* Running and queued calls. */
 #define CACHE_BYTES    (32u << 20)
-#define TIMEOUT_MAX_MS 110000 /* Servers permit a reply only within two minutes of the request. */
 #define DRAIN_US       (200 * KITH_MS)
 #define RELOAD_US      KITH_SEC
 #define BACKOFF_MAX_US (30 * KITH_SEC)
@@ -33,8 +30,7 @@
 struct job {
     struct function_file *file; /* A reference, for `function`. */
     struct known_function *function;
-    json_t *arguments; /* NULL: they are binary. */
-    struct buf binary;
+    struct function_input input;
     char *reply;
     struct traceparent trace;
     kith_time started_us, next_heartbeat_us, deadline_us, timeout_us;
@@ -67,58 +63,27 @@ static void on_sigterm(int signal)
 
 static void send_error(struct worker *w, const char *reply, unsigned code, const char *why)
 {
-    struct buf headers = {0};
-
-    buf_printf(&headers, "Nats-Service-Error-Code: %u\r\nNats-Service-Error: ", code);
-    for (; *why; why++)
-        buf_byte(&headers, *why == '\r' || *why == '\n' ? ' ' : (uint8_t)*why);
-    buf_str(&headers, "\r\n");
     w->failed++;
-    nats_publish(w->nats, (struct nats_message){.subject = bytes_str(reply),
-                                                .headers = buf_bytes(&headers)});
-    buf_deinit(&headers);
+    bus_reply_error(w->nats, reply, code, /* word= */ NULL, why);
 }
 
 static void send_result(struct worker *w, const struct job *j, struct bytes result)
 {
-    const struct function_spec *s = &j->function->spec;
-    struct buf headers = {0};
-
-    if (s->output_type.len)
-        buf_printf(&headers, BUS_CONTENT_TYPE ": " BYTES_FMT "\r\n", BYTES_ARG(s->output_type));
-    if (j->has_range)
-        buf_printf(&headers, BUS_VERSION ": " BYTES_FMT "\r\n", BYTES_ARG(s->version));
-    /* Any header distinguishes a result from a stream's acknowledgement: see caller_is_stream_ack(). */
-    if (bytes_starts(result, bytes_str("{\"stream\"")))
-        buf_str(&headers, "Kith-Result: true\r\n");
-    struct nats_message m = {
-        .subject = bytes_str(j->reply), .headers = buf_bytes(&headers), .payload = result};
-
-    if (nats_message_fits(w->nats, &m)) {
+    if (bus_reply_result(w->nats, j->reply, &j->function->spec, j->has_range, result))
         w->succeeded++;
-        nats_publish(w->nats, m);
-    } else {
+    else
         send_error(w, j->reply, 500, "its result is too large for a message");
-    }
-    buf_deinit(&headers);
-}
-
-static void send_not_run(struct worker *w, const char *reply)
-{
-    nats_publish(w->nats, (struct nats_message){.subject = bytes_str(reply),
-                                                .headers = bytes_str(BUS_NOT_RUN ": true\r\n")});
 }
 
 static struct call_key cache_key_of(const struct job *j)
 {
-    return (struct call_key){&j->function->spec, j->arguments, buf_bytes(&j->binary)};
+    return (struct call_key){&j->function->spec, j->input.arguments, buf_bytes(&j->input.text)};
 }
 
 static void job_deinit(struct job *j)
 {
     function_file_unref(j->file);
-    json_decref(j->arguments);
-    buf_deinit(&j->binary);
+    function_input_deinit(&j->input);
     mem_free(j->reply);
 }
 
@@ -140,7 +105,6 @@ extern char **environ;
 
 static int start_job(struct worker *w, struct job *j)
 {
-    struct buf text = {0};
     const struct function_spec *s = &j->function->spec;
     char ms[24];
 
@@ -152,18 +116,14 @@ static int start_job(struct worker *w, struct job *j)
     setenv("KITH_FUNCTION", (const char *)s->name.data, 1);
     setenv("KITH_FUNCTION_VERSION", (const char *)s->version.data, 1);
     setenv("KITH_CONTENT_TYPE",
-           s->input_type.len ? (const char *)s->input_type.data : "application/json", 1);
+           s->input_type.len ? (const char *)s->input_type.data : FUNCTION_JSON_TYPE, 1);
     setenv("KITH_DEADLINE", ms, 1);
     if (j->trace.s[0])
         setenv(TRACEPARENT_VARIABLE, j->trace.s, 1);
     else
         unsetenv(TRACEPARENT_VARIABLE);
-    if (j->arguments)
-        json_exact_write(&text, j->arguments, JSON_COMPACT);
-    int r =
-        program_start(&j->program, w->argv, environ, buf_bytes(j->arguments ? &text : &j->binary));
+    int r = program_start(&j->program, w->argv, environ, buf_bytes(&j->input.text));
 
-    buf_deinit(&text);
     j->running = r == 0;
     w->running += j->running;
     return r;
@@ -186,37 +146,12 @@ static void start_waiting(struct worker *w)
     }
 }
 
-static struct bytes trim_end(struct bytes text)
-{
-    while (text.len && text.data[text.len - 1] <= ' ')
-        text.len--;
-    return text;
-}
-
-static bool check_json_result(struct known_function *function, struct bytes text, struct buf *why)
-{
-    json_error_t error;
-    json_t *result = json_exact_read(text, 0, &error);
-    struct buf detail = {0};
-
-    if (!result)
-        buf_printf(why, "its result is not JSON: %s", error.text);
-    else if (!function_check_output(function, result, &detail))
-        buf_printf(why, "its result does not match its schema: %s", buf_cstr(&detail));
-    json_decref(result);
-    buf_deinit(&detail);
-    return !why->len;
-}
-
 static void respond_with_output(struct worker *w, const struct job *j)
 {
     struct bytes result = buf_bytes(&j->program.output);
-    bool is_json = !j->function->spec.output_type.len;
     struct buf why = {0};
 
-    if (is_json) /* No output means null. */
-        result = trim_end(result).len ? trim_end(result) : bytes_str("null");
-    if (is_json && !check_json_result(j->function, result, &why)) {
+    if (!function_result_read(&result, j->function, &why)) {
         send_error(w, j->reply, 500, buf_cstr(&why));
     } else {
         send_result(w, j, result);
@@ -229,14 +164,9 @@ static void respond_with_output(struct worker *w, const struct job *j)
 /* Sent immediately and then every second, so that the caller notices if this worker dies. */
 static void send_heartbeat(struct worker *w, struct job *j, kith_time now_us)
 {
-    struct buf to = {0};
-
     if (now_us < j->next_heartbeat_us)
         return;
-    buf_printf(&to, BUS_ALIVE "%s", j->reply);
-    nats_publish(w->nats, (struct nats_message){.subject = buf_bytes(&to),
-                                                .payload = bytes_str(j->running ? "" : BUS_WAITS)});
-    buf_deinit(&to);
+    bus_reply_heartbeat(w->nats, j->reply, /* queued= */ !j->running);
     j->next_heartbeat_us = now_us + KITH_SEC;
 }
 
@@ -254,7 +184,7 @@ static void advance_jobs(struct worker *w)
             send_heartbeat(w, j, now_us);
 
         if (stopping && j->queueable && !j->running) { /* It might not start before the shutdown. */
-            send_not_run(w, j->reply);
+            bus_reply_not_run(w->nats, j->reply);
             finished = true;
         } else if (!finished && !j->timed_out && now_us >= j->deadline_us) {
             j->timed_out = true;
@@ -281,52 +211,7 @@ static void advance_jobs(struct worker *w)
 
 /* ---- requests ---- */
 
-static kith_time timeout_of(const struct nats_frame *f)
-{
-    uint64_t ms;
-    struct bytes header = nats_frame_header(nats_frame_lines(f->headers), BUS_TIMEOUT);
-
-    if (!header.len || !nats_number_read(&ms, header))
-        ms = BUS_DEFAULT_TIMEOUT_MS;
-    return (kith_time)(ms < TIMEOUT_MAX_MS ? ms : TIMEOUT_MAX_MS) * KITH_MS;
-}
-
-static struct bytes strip_parameters(struct bytes type)
-{
-    const uint8_t *semicolon = memchr(type.data, ';', type.len);
-
-    return ascii_trim(bytes_of(type.data, semicolon ? (size_t)(semicolon - type.data) : type.len),
-                      " \t");
-}
-
-static bool is_same_media_type(struct bytes a, struct bytes b)
-{
-    a = strip_parameters(a);
-    b = strip_parameters(b);
-    return a.len == b.len && strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0;
-}
-
-/* This and the next return 0, or an error code with the reason in *why. */
-static unsigned read_arguments(struct job *j, const struct nats_frame *f, struct buf *why)
-{
-    struct bytes expected = j->function->spec.input_type, text = trim_end(f->payload);
-    json_error_t error;
-
-    if (expected.len) {
-        struct bytes type = nats_frame_header(nats_frame_lines(f->headers), BUS_CONTENT_TYPE);
-
-        buf_append(&j->binary, f->payload.data, f->payload.len);
-        if (!type.len || is_same_media_type(type, expected))
-            return 0;
-        buf_printf(why, "its arguments must be " BYTES_FMT, BYTES_ARG(expected));
-        return 415;
-    }
-    j->arguments = text.len ? json_exact_read(text, 0, &error) : json_object();
-    if (!j->arguments)
-        buf_printf(why, "the arguments are not JSON: %s", error.text);
-    return j->arguments && function_check_input(j->function, j->arguments, why) ? 0 : 400;
-}
-
+/* Returns 0, or an error code with the reason in *why. */
 static unsigned read_call(struct job *j, const struct nats_frame *f, struct buf *why)
 {
     struct bytes range = nats_frame_header(nats_frame_lines(f->headers), BUS_VERSION);
@@ -337,33 +222,23 @@ static unsigned read_call(struct job *j, const struct nats_frame *f, struct buf 
     }
     j->has_range = range.len > 0;
     if (version_range_match(range, j->function->version) == VERSION_IN_RANGE)
-        return read_arguments(j, f, why);
+        return function_input_read(
+            &j->input, j->function,
+            nats_frame_header(nats_frame_lines(f->headers), BUS_CONTENT_TYPE), f->payload, why);
     buf_printf(why, "the instance has version " BYTES_FMT ", which is not in the range",
                BYTES_ARG(j->function->spec.version));
     return 412;
-}
-
-static const char *format_subject(struct buf *out, const struct known_function *f,
-                                  enum call_scope scope)
-{
-    buf_reset(out);
-    call_route_print_prefix(out, f, scope);
-    buf_append(out, f->spec.name.data, f->spec.name.len);
-    return buf_cstr(out);
 }
 
 static struct known_function *find_by_subject(const struct function_book *book,
                                               struct bytes subject)
 {
     struct known_function *found = function_book_find(book, subject);
-    struct buf text = {0};
 
     for (size_t i = 0; i < book->count && !found; i++) {
-        if (bytes_equal_str(subject, format_subject(&text, book->all[i], CALL_EXACT_VERSION)) ||
-            bytes_equal_str(subject, format_subject(&text, book->all[i], CALL_MAJOR_VERSION)))
+        if (call_route_serves(book->all[i], subject))
             found = book->all[i];
     }
-    buf_deinit(&text);
     return found;
 }
 
@@ -383,7 +258,7 @@ static bool respond_immediately(struct worker *w, struct job *j, const struct na
     if (is_cached)
         send_result(w, j, cached);
     else if (code == 503 && j->queueable)
-        send_not_run(w, j->reply);
+        bus_reply_not_run(w->nats, j->reply);
     else if (code)
         send_error(w, j->reply, code, buf_cstr(&why));
     buf_deinit(&why);
@@ -397,8 +272,8 @@ static void on_call(struct worker *w, const struct nats_frame *f)
                     .function = find_by_subject(&w->file->book, f->subject),
                     .reply = bytes_to_str(f->reply),
                     .trace = bus_trace_read(f),
-                    .deadline_us = queueable ? KITH_NEVER : clock_now_us() + timeout_of(f),
-                    .timeout_us = timeout_of(f),
+                    .deadline_us = queueable ? KITH_NEVER : clock_now_us() + bus_call_timeout(f),
+                    .timeout_us = bus_call_timeout(f),
                     .queueable = queueable};
 
     if (respond_immediately(w, &j, f)) {
@@ -513,21 +388,12 @@ static void wait_for_events(const struct worker *w)
 /* Cancels the previous subscriptions last, so that no call finds a subject without responders. */
 static void subscribe_all(struct worker *w)
 {
-    struct buf subject = {0};
     unsigned count = 0;
 
-    for (size_t i = 0; i < w->file->book.count; i++) {
-        const struct known_function *f = w->file->book.all[i];
-
-        for (enum call_scope scope = f->needs_range ? CALL_MAJOR_VERSION : CALL_ANY_VERSION;
-             scope <= CALL_EXACT_VERSION; scope++) {
-            nats_subscribe(w->nats, format_subject(&subject, f, scope), BUS_GROUP);
-            count++;
-        }
-    }
+    for (size_t i = 0; i < w->file->book.count; i++)
+        count += bus_subscribe_function(w->nats, w->file->book.all[i]);
     nats_subscribe(w->nats, "$SRV.>", "");
     nats_unsubscribe(w->nats, count + 1);
-    buf_deinit(&subject);
 }
 
 /* Functions change without a restart. The server may learn of their permissions later than this worker. */

@@ -1,0 +1,64 @@
+#include "core/control/services/gateway_status.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/services/bus.h"
+
+static const struct service *find_existing(const struct catalog *c, const char *name)
+{
+    const struct service *s = catalog_find(c, bytes_str(name));
+
+    return s && service_exists(c, s) ? s : NULL;
+}
+
+const struct service *gateway_find(const struct catalog *c)
+{
+    return find_existing(c, BUS_GATEWAY);
+}
+
+bool gateway_is_wanted(const struct catalog *c)
+{
+    const struct service *s;
+
+    if (!c->gateway_users_n || !find_existing(c, BUS_SERVICE))
+        return false;
+    SERVICES_FOREACH(s, c)
+    {
+        if (s->uses_gateway && service_exists(c, s))
+            return true;
+    }
+    return false;
+}
+
+const char *gateway_host_problem(const struct catalog *c, const struct ulid *node)
+{
+    const struct service *bus = find_existing(c, BUS_SERVICE);
+    const struct instance *i;
+
+    if (!bus)
+        return "its functions and queues need the message bus: run `kith messages on`";
+    INSTANCES_FOREACH (i, service_instances(gateway_find(c))) {
+        if (ulid_equal(instance_node(i), node) && instance_is_healthy(c, i))
+            return NULL;
+    }
+    return service_count_healthy(c, bus)
+               ? "its functions and queues wait for the gateway of its host: see `kith why " BUS_GATEWAY
+                 "`"
+               : "its functions and queues wait for the message bus: see `kith why " BUS_SERVICE
+                 "`";
+}
+
+const char *gateway_service_problem(const struct catalog *c, const struct service *s)
+{
+    const struct instance *i;
+    const char *problem;
+
+    if (!s->uses_gateway || !service_is_active(c, s))
+        return NULL;
+    if (!find_existing(c, BUS_SERVICE))
+        return gateway_host_problem(c, &c->self);
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (instance_is_running(c, i) && (problem = gateway_host_problem(c, instance_node(i))))
+            return problem;
+    }
+    return NULL;
+}

@@ -1,0 +1,15 @@
+#ifndef KITH_CONTROL_GATEWAY_STATUS_H
+#define KITH_CONTROL_GATEWAY_STATUS_H
+/* Whether the HTTP gateway of the message bus, the service BUS_GATEWAY, should run, and whether it works. */
+#include "core/control/catalog/catalog.h"
+
+const struct service *gateway_find(const struct catalog *c); /* NULL if it does not exist */
+/* Whether the bus exists, and some service has handlers or calls by HTTP. */
+bool gateway_is_wanted(const struct catalog *c);
+
+/* Returns why the instances on this host can neither call nor be called, as static text, or NULL. */
+const char *gateway_host_problem(const struct catalog *c, const struct ulid *node);
+/* The same for any host on which the service runs. NULL if it does not use the gateway. */
+const char *gateway_service_problem(const struct catalog *c, const struct service *s);
+
+#endif
