@@ -94,6 +94,7 @@ static const struct verdict verdicts[] = {
     {"place", .file = "place: {strategy: pack}"},
     {"restart.per", .file = "restart: {per: 7m}"},
     {"stop stop.signal stop.grace", .file = "stop: {signal: INT, grace: 7s}"},
+    {"functions.port queues.port", .file = "functions: {a: {path: /a, port: 80}}, queues: {b: {path: /b, port: http}}"},
     {"export", .file = "export: us"},
     {"files", .file = "files: {/a: 'listen ${port.http}'}"},
     {"ingress.port ingress.redirect_to.url",
@@ -110,7 +111,7 @@ static const struct {
 } requirements[] = {
     {"balance sticky client_close fallback allow shed_load require_tls answer_timeout traffic ingress scale", "mesh: http"},
     {"duplex", "mesh: grpc"},
-    {"functions.port functions.concurrency functions.export", "path: /a"},
+    {"functions.concurrency functions.export", "path: /a"},
     {"promote", "mesh: http, traffic: {v2: 10 %}"},
     {"check.port check.every check.timeout check.fail check.pass check.start_period check.start_every "
      "startup.port startup.every startup.timeout startup.fail startup.pass startup.start_period startup.start_every "

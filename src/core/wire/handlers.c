@@ -44,8 +44,6 @@ static const char *find_problem(const struct service_spec *spec, const struct ha
         return h->kind == HANDLER_KIND_QUEUE
                    ? "the name must consist of letters, digits, - and _"
                    : "the name must be words of letters, digits, - and _, separated by dots";
-    if (!spec->stack.name.len)
-        return "a path needs a service of a stack: declare it in a Compose file";
     if (spec->job.kind != JOB_KIND_NONE)
         return "a job cannot serve a path";
     if (handlers_find(spec, h->kind, h->name) != h)

@@ -92,7 +92,7 @@ def stacks_that_share_keep_doing_so(cluster):
 def deploy(cluster, **services):
     """Returns the errors. Nothing has to run."""
     image = "oci:%s/image:idle" % cluster.folder
-    model = {"services": {name: {"image": image, "network_mode": "host", "expose": [80], "deploy": {"replicas": 0}, "x-kith": keys}
+    model = {"services": {name: {"image": image, "network_mode": "host", "deploy": {"replicas": 0}, "x-kith": {"ports": {"http": "auto"}, **keys}}
                           for name, keys in services.items()}}
     done = cluster.peers[0].kith("deploy", "-p", "api", "--detach", "--remove-orphans", "-f",
                                  written(cluster, "compose.yaml", json.dumps(model)), check=False)
@@ -109,6 +109,8 @@ def a_deploy_checks_compatibility(cluster):
             expect_in("a patch", "use version 2.0.0", deploy(cluster, **{service: {key: {name: {**path, **text, "version": "1.0.1"}}}}))
         expect("a major version", deploy(cluster, two={key: {name: {**path, **text, "version": "2"}}}), "")
     queue = {"queues": {"jobs": {"path": "/"}}}
+    alone = written(cluster, "alone.yaml", json.dumps({"service": "alone", "run": {"exec": ["true"]}, "ports": {"http": "auto"}, **queue}))
+    expect_in("without a stack", "belongs to a stack", cluster.peers[0].kith("apply", alone, check=False).stderr)
     expect_in("two consumers", "both consume the queue jobs", deploy(cluster, one=queue, two=queue))
     expect_in("one name", "rename one", deploy(cluster, one={**queue, "functions": {"jobs": {"path": "/"}}}))
 

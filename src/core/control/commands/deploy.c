@@ -378,6 +378,10 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
                              BYTES_ARG(spec->container.image));
     if (spec->stack.name.len)
         return join_stack(p, spec, current, bundle);
+    if (spec->handlers_n)
+        return refuse_deploy(
+            p, spec->name,
+            "a function or queue with a path belongs to a stack: set `stack`, or use a Compose file");
     return (!spec->sealed.value.len && !spec->mesh.route_secrets.value.len) ||
            refuse_deploy(p, spec->name, "a sealed bundle needs a stack");
 }

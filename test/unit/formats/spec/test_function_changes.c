@@ -3,6 +3,8 @@
 
 #include "test.h"
 
+#include <string.h>
+
 static struct function_spec spec(const char *input, const char *output)
 {
     return (struct function_spec){.name = bytes_str("s.f"),
@@ -50,7 +52,7 @@ static void expect_handler_change(enum handler_kind kind, const char *version,
     to.input = bytes_str("{\"type\": \"string\"}");
     next.handlers = &to;
     assert_int_equal(function_changes_check(&old, &next, &why), !says);
-    assert_contains(buf_cstr(&why), says ? says : "");
+    assert_non_null(strstr(buf_cstr(&why), says ? says : ""));
     buf_deinit(&why);
 }
 
