@@ -70,6 +70,13 @@ class Client(NamedTuple):
         return self.request("GET", path)
 
 
+def await_bus(cluster: NetworkedCluster) -> None:
+    """For hosts with --messages. Gives the servers a program that this machine has."""
+    text = wait("the bus", lambda: cluster.running()[0].kith("service", "kith-nats", "--file"), 60)
+    cluster.apply(with_program(text, cluster.directory))
+    cluster.wait_healthy(120, services=["kith-nats"])
+
+
 class GatewayLab(NetworkedCluster):
     def __init__(self, peers: int = 3, **options: Any) -> None:
         self.image = "oci:%s:python" % app_images.layout("python")
@@ -82,13 +89,7 @@ class GatewayLab(NetworkedCluster):
             peer.start("--tag", "number=%d" % peer.number, *["--messages"] * (peer.number <= servers))
         self.wait_alive(60)
         if servers:
-            self.await_bus()
-
-    def await_bus(self) -> None:
-        peer = self.running()[0]
-        text = wait("the bus", lambda: peer.kith("service", "kith-nats", "--file"), 60)
-        self.apply(with_program(text, self.directory))
-        self.wait_healthy(120, services=["kith-nats"])
+            await_bus(self)
 
     def kith_on_host(self, *words: str, **options: Any) -> Any:
         """For commands that connect to the bus, such as `kith call` and `kith queue`: only a host reaches its servers."""

@@ -7,7 +7,7 @@
 
 struct function_input { /* zero-initialize before use */
     json_t *arguments;  /* NULL: they are binary */
-    /* What the function gets. JSON is written anew, so that no parser can read other values than were validated. */
+    /* What the function gets. JSON is written again, so that no parser can read other values than were validated. */
     struct buf text;
 };
 

@@ -25,7 +25,9 @@
 #include "core/control/control_internal.h"
 #include "core/control/network/spec_isolation.h"
 #include "core/control/services/edges.h"
+#include "core/control/services/gateway_status.h"
 #include "core/control/services/references.h"
+#include "core/wire/handlers.h"
 #include "core/wire/image_reference.h"
 #include "core/wire/route_rules.h"
 
@@ -353,6 +355,19 @@ static void warn_of_twins(struct cmd_txn *cmd, const struct apply *request)
     arena_deinit(&mem);
 }
 
+static void warn_of_missing_bus(struct cmd_txn *cmd, const struct apply *request)
+{
+    const char *problem = gateway_bus_problem(&cmd->control->context.catalog);
+
+    for (uint32_t k = 0; problem && k < request->specs_n; k++) {
+        if (handlers_need_gateway(&request->specs[k])) {
+            buf_printf(&cmd->text, "; warning: " BYTES_FMT ": %s",
+                       BYTES_ARG(request->specs[k].name), problem);
+            return;
+        }
+    }
+}
+
 static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
@@ -376,6 +391,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         warn_of_protocols(cmd, request);
         warn_of_twins(cmd, &d.request);
         warn_of_constraints(cmd, &d.request);
+        warn_of_missing_bus(cmd, &d.request);
         warn_of_old_host(cmd, request);
         if (!request->deployment ||
             cmd->meta.rollback_target.len) /* a deploy has that in its plan */

@@ -6,6 +6,7 @@
 #include "core/control/host/local_instance.h"
 #include "core/control/host/net_attach.h"
 #include "core/control/host/rebind.h"
+#include "core/control/services/gateway_status.h"
 #include "core/control/stacks/release_rows.h"
 #include "core/wire/ingress_names.h"
 
@@ -58,6 +59,15 @@ static bool must_accept(const struct service_spec *spec, const struct service_sp
     return spec->rollback_ms != UINT32_MAX && is_site_port(spec, port->name);
 }
 
+static bool has_handler(const struct service_spec *spec, struct bytes port)
+{
+    for (uint32_t k = 0; k < spec->handlers_n; k++) {
+        if (bytes_equal(spec->handlers[k].port, port))
+            return true;
+    }
+    return false;
+}
+
 /* The newest version that has become healthy, or else the oldest. NULL if that is the instance's own version. */
 static const struct service_spec *find_baseline(const struct state *state,
                                                 const struct local_instance *i, struct arena *mem)
@@ -86,17 +96,20 @@ static bool is_being_added(const struct state *state, const struct local_instanc
 static uint32_t find_awaited_port(const struct turn *t, const struct local_instance *i,
                                   uint32_t index)
 {
-    if (i->spec->mesh.kind == MESH_KIND_NONE)
+    if (i->spec->mesh.kind == MESH_KIND_NONE && !i->spec->handlers_n)
         return i->ports_n;
     struct arena mem = {0};
     const struct service_spec *baseline = find_baseline(t->state, i, &mem);
+    bool has_routes = i->spec->mesh.kind != MESH_KIND_NONE &&
+                      !(baseline && baseline->mesh.kind == MESH_KIND_NONE);
 
-    if (baseline ? baseline->mesh.kind == MESH_KIND_NONE : !is_being_added(t->state, i, &mem))
+    if (!baseline && !is_being_added(t->state, i, &mem))
         index = i->ports_n;
     for (; index < i->ports_n; index++) {
         const struct port_spec *port = route_find_port(i->spec, i->ports[index].name);
 
-        if (port && must_accept(i->spec, baseline, port))
+        if (port && (has_handler(i->spec, port->name) ||
+                     (has_routes && must_accept(i->spec, baseline, port))))
             break;
     }
     arena_deinit(&mem);
@@ -132,6 +145,10 @@ void route_wait_tick(const struct context *c, struct turn *t, struct local_insta
 void route_wait_set_reason(struct local_instance *i)
 {
     i->routing.reported = true;
+    if (i->routing.gateway_problem) {
+        local_instance_set_reason(i, "%s", i->routing.gateway_problem);
+        return;
+    }
     local_instance_set_reason(
         i, "does not listen on port %u, to which its requests are routed%s",
         i->ports[i->routing.port].port,
@@ -170,6 +187,19 @@ static void report_loopback(struct context *c, struct turn *t, struct local_inst
 static void handle_attempt(struct context *c, struct turn *t, struct local_instance *i,
                            const struct event_checked *e)
 {
+    const char *problem =
+        e->ok && i->spec->handlers_n ? gateway_host_problem(&c->catalog, &c->self) : NULL;
+
+    if (problem != i->routing.gateway_problem) {
+        i->routing.gateway_problem = problem;
+        if (problem || !e->ok) {
+            route_wait_set_reason(i);
+            i->failed_checks++;
+            local_instance_publish(c, t, i);
+        }
+    }
+    if (problem)
+        return;
     /* Also after a failure, because routes can change without a restart. */
     uint32_t next = find_awaited_port(t, i, i->routing.port + e->ok);
 

@@ -5,6 +5,7 @@
 #include "core/control/catalog/stack_holds.h"
 #include "core/control/placement/assessment.h"
 #include "core/control/placement/job_runs.h"
+#include "core/control/services/gateway_status.h"
 
 uint32_t service_count_missing(const struct catalog *c, const struct service *s)
 {
@@ -73,7 +74,8 @@ enum service_condition service_health_condition(const struct catalog *c, const s
 
     if (missing)
         return missing < wanted ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;
-    if (service_health_find_crashing(c, s) || stack_holds_cover(c->state, serving_spec(c, s)))
+    if (service_health_find_crashing(c, s) || stack_holds_cover(c->state, serving_spec(c, s)) ||
+        gateway_service_problem(c, s))
         return SERVICE_CONDITION_DEGRADED;
     if (wanted && service_count_done(s, /* succeeded= */ true) >= wanted)
         return SERVICE_CONDITION_COMPLETED;

@@ -27,6 +27,7 @@
 #include "core/control/services/affinity.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/edges.h"
+#include "core/control/services/gateway_status.h"
 #include "core/control/stacks/start_order.h"
 #include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
@@ -561,6 +562,8 @@ static void add_service(struct text_reply *l, const struct scheduler *scheduler,
     if (problem.len)
         text_reply_add(l, "%s" BYTES_FMT,
                        s->is_job ? "" : "not at its desired count: ", BYTES_ARG(problem));
+    else if (gateway_service_problem(&c->catalog, s))
+        text_reply_add(l, "%s", gateway_service_problem(&c->catalog, s));
     if (coordinator_find(&c->catalog, &s->id, &coordinator))
         text_reply_add(l, BYTES_FMT " decides its placement",
                        BYTES_ARG(node_display_name(&c->catalog, &coordinator)));

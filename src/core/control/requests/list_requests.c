@@ -17,6 +17,7 @@
 #include "core/control/requests/explain.h"
 #include "core/control/requests/mesh_report.h"
 #include "core/control/requests/service_listings.h"
+#include "core/control/services/gateway_status.h"
 #include "core/control/services/references.h"
 #include "core/state/journal.h"
 #include "core/state/loads.h"
@@ -193,6 +194,8 @@ static void fill_service(const struct endpoint_set *ep, const struct scheduler *
         info->condition = SERVICE_CONDITION_HEALTHY;
     if (!info->problem.len)
         info->problem = describe_crashes(&c->catalog, s, mem);
+    if (!info->problem.len && gateway_service_problem(&c->catalog, s))
+        info->problem = bytes_str(gateway_service_problem(&c->catalog, s));
     if (!info->problem.len && !s->is_job && stack_holds_cover(c->catalog.state, spec))
         info->problem = bytes_str(
             "its clients are held. If `kith import docker` or `kith export docker` has ended, repeat or cancel it");

@@ -29,13 +29,20 @@ bool gateway_is_wanted(const struct catalog *c)
     return false;
 }
 
+const char *gateway_bus_problem(const struct catalog *c)
+{
+    return find_existing(c, BUS_SERVICE)
+               ? NULL
+               : "its functions and queues need the message bus: run `kith messages on`";
+}
+
 const char *gateway_host_problem(const struct catalog *c, const struct ulid *node)
 {
     const struct service *bus = find_existing(c, BUS_SERVICE);
     const struct instance *i;
 
     if (!bus)
-        return "its functions and queues need the message bus: run `kith messages on`";
+        return gateway_bus_problem(c);
     INSTANCES_FOREACH (i, service_instances(gateway_find(c))) {
         if (ulid_equal(instance_node(i), node) && instance_is_healthy(c, i))
             return NULL;
@@ -54,8 +61,8 @@ const char *gateway_service_problem(const struct catalog *c, const struct servic
 
     if (!s->uses_gateway || !service_is_active(c, s))
         return NULL;
-    if (!find_existing(c, BUS_SERVICE))
-        return gateway_host_problem(c, &c->self);
+    if (gateway_bus_problem(c))
+        return gateway_bus_problem(c);
     INSTANCES_FOREACH (i, service_instances(s)) {
         if (instance_is_running(c, i) && (problem = gateway_host_problem(c, instance_node(i))))
             return problem;

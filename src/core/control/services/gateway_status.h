@@ -7,9 +7,10 @@ const struct service *gateway_find(const struct catalog *c); /* NULL if it does 
 /* Whether the bus exists, and some service has handlers or calls by HTTP. */
 bool gateway_is_wanted(const struct catalog *c);
 
-/* Returns why the instances on this host can neither call nor be called, as static text, or NULL. */
+/* These return why a service can neither call nor be called, as static text, or NULL. The first: there is no bus. */
+const char *gateway_bus_problem(const struct catalog *c);
 const char *gateway_host_problem(const struct catalog *c, const struct ulid *node);
-/* The same for any host on which the service runs. NULL if it does not use the gateway. */
+/* For any host on which the service runs. NULL if it does not use the gateway. */
 const char *gateway_service_problem(const struct catalog *c, const struct service *s);
 
 #endif

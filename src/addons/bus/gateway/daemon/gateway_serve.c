@@ -27,7 +27,7 @@ static void on_sigterm(int signal)
     got_sigterm = 1;
 }
 
-/* ---- what the parts are told ---- */
+/* ---- notifying the parts ---- */
 
 /* Call when the endpoints, the connection or g->stopping have changed. */
 static void reconcile_parts(struct gateway *g, bool is_new_connection)

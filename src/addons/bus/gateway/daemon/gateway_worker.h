@@ -2,7 +2,7 @@
 #define KITH_GATEWAY_WORKER_H
 /*
  * Serves the functions of this host's instances on the bus, as rpc/daemon/bus_function.c does for programs. It
- * validates the arguments and the result by the version that the instance runs, whoever the caller is.
+ * validates the arguments and the result by the version that the instance runs, for any client of the bus.
  */
 #include "addons/bus/gateway/daemon/gateway.h"
 
