@@ -4,5 +4,6 @@ unit_modules = [
     'call_graph',
     'call_route',
     'function_book',
+    'function_payload',
     'version_range',
 ]

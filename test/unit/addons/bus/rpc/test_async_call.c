@@ -122,9 +122,24 @@ static void unexecuted_call_is_retried(void **state)
     assert_true(is_turned_away(async_call_on_returned) == KITH_NEVER);
 }
 
+static void a_lost_attempt_is_repeated_four_times_at_most(void **state)
+{
+    (void)state;
+    struct call_traits traits = {.may_repeat = true, .has_heartbeats = true};
+    struct async_call call = {.timeout_us = KITH_SEC};
+
+    for (int attempt = 1; attempt <= 5; attempt++) {
+        async_call_on_sent(&call, KITH_SEC);
+        assert_int_equal(async_call_plan(&call, traits, 0).at_us, 2 * KITH_SEC);
+        assert_int_equal(async_call_on_lost(&call, traits.may_repeat, KITH_SEC), attempt < 5);
+    }
+    assert_false(async_call_on_lost(&(struct async_call){0}, /* may_repeat= */ false, KITH_SEC));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_lost_attempt_is_repeated_four_times_at_most),
         cmocka_unit_test(idempotent_call_is_resent_until_a_worker_accepts_it),
         cmocka_unit_test(call_that_kills_its_workers_is_abandoned),
         cmocka_unit_test(a_plain_call_is_never_sent_twice),
