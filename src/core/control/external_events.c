@@ -79,7 +79,8 @@ void control_check_demand(struct control *c, struct turn *t)
     facts.samples_n = mesh_report_sample_recent(&c->mesh_report, t->now_us, metrics, &mem);
     facts.samples_n +=
         app_metrics_collect(&c->metrics.apps, t->now_us, metrics + facts.samples_n, &mem);
-    if (facts.samples_n || c->mesh_report.status.services_n || c->network.loads.items_n)
+    if (facts.samples_n || c->mesh_report.status.services_n || c->network.loads.items_n ||
+        c->autoscaler.demand.queues.count)
         demand_report_spikes(&c->autoscaler.demand, &c->context, &facts, &c->mesh_report.status, t);
     arena_deinit(&mem);
 }

@@ -448,6 +448,7 @@ kith_control_sources = files(
     'requests/why_not.c',
     'scaling/demand.c',
     'scaling/vertical_scale.c',
+    'scaling/queue_load.c',
     'scaling/scale_policy.c',
     'scaling/autoscaler.c',
     'scaling/service_load.c',

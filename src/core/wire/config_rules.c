@@ -256,11 +256,24 @@ bool config_rules_check(const struct service_spec *spec, struct buf *why)
            check_handlers(spec, why) && check_hosts(&spec->container, why);
 }
 
+bool config_rules_scales_by_requests(const struct service_spec *spec)
+{
+    return spec->scale.max &&
+           (spec->scale.metric == SCALE_BY_REQUESTS || spec->scale.metric == SCALE_BY_LATENCY);
+}
+
 bool config_rules_wakes_by_port(const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->network.publish_n; k++) {
         if (!spec->network.publish[k].local)
-            return spec->scale.max && !spec->scale.min;
+            return config_rules_scales_by_requests(spec) && !spec->scale.min;
     }
     return false;
+}
+
+bool config_rules_can_wake(const struct service_spec *spec)
+{
+    return spec->scale.metric == SCALE_BY_QUEUE ||
+           (config_rules_scales_by_requests(spec) &&
+            (spec->mesh.kind != MESH_KIND_NONE || config_rules_wakes_by_port(spec)));
 }

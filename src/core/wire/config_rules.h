@@ -25,8 +25,12 @@ bool config_rules_is_route_host(struct bytes text);
 bool config_rules_is_path(struct bytes text);
 /* Whether the name or the path has a character that hosts below feature level 4 do not route. */
 bool config_rules_is_new_route(const struct mesh_spec *mesh);
+/* Whether the service is autoscaled by its requests, or by their latency. */
+bool config_rules_scales_by_requests(const struct service_spec *spec);
 /* Whether the service scales to zero, and has a published port that stays open meanwhile. */
 bool config_rules_wakes_by_port(const struct service_spec *spec);
+/* Whether a request or a job can start the service after it has scaled to zero. */
+bool config_rules_can_wake(const struct service_spec *spec);
 
 /* The value of fallback.type without the white space around it; empty if no header can have that value. */
 struct bytes config_rules_content_type(struct bytes type);

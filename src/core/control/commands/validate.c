@@ -10,6 +10,7 @@
 #include "core/control/services/schedule.h"
 #include "core/wire/config_rules.h"
 #include "core/wire/container_rules.h"
+#include "core/wire/handlers.h"
 #include "core/wire/ingress_names.h"
 #include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
@@ -208,12 +209,14 @@ static bool validate_scale(const struct service_spec *spec, struct validate_erro
         return set_error(
             err, spec->name,
             "scale.cpu: the instance count already scales by CPU: use by: requests, or set min equal to max");
-    if (!s->min && (s->metric == SCALE_BY_CPU ||
-                    (spec->mesh.kind == MESH_KIND_NONE && !config_rules_wakes_by_port(spec))))
+    if (s->metric == SCALE_BY_QUEUE && !handlers_have_kind(spec, HANDLER_KIND_QUEUE))
+        return set_error(err, spec->name,
+                         "scale.by queue requires a queue: declare one in `queues`");
+    if (!s->min && !config_rules_can_wake(spec))
         return set_error(
             err, spec->name,
-            "scale.min 0 requires by: requests, and `mesh:` or a port that all hosts publish, so that a request "
-            "can start the service");
+            "scale.min 0 requires by: queue, or by: requests and `mesh:` or a port that all hosts publish, so that "
+            "a request can start the service");
     if (s->metric == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
         return set_error(err, spec->name,
                          "scaling by latency requires an objective: sla: {latency_p95: 200ms}");

@@ -12,6 +12,7 @@
 #include "core/control/endpoints/route_passwords.h"
 #include "core/control/services/spec_vars.h"
 #include "core/state/hash.h"
+#include "core/wire/config_rules.h"
 #include "core/wire/ingress_names.h"
 
 #include <string.h>
@@ -169,8 +170,9 @@ void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const
                                   .address = mesh_address_of(c->mesh_addrs, name, mem),
                                   .spec = spec->mesh,
                                   .version = *serving_version(s),
-                                  .scales_to_zero = spec->scale.max && !spec->scale.min};
-        if (spec->scale.max && spec->scale.metric != SCALE_BY_CPU)
+                                  .scales_to_zero =
+                                      config_rules_scales_by_requests(spec) && !spec->scale.min};
+        if (config_rules_scales_by_requests(spec))
             m->concurrency = spec->scale.concurrency ? spec->scale.concurrency : 1;
         drop_conflicting_names(&m->spec, &c->catalog, s, mem);
         route_passwords_fill(m, c, t->state, spec, mem);

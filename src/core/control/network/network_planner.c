@@ -22,6 +22,7 @@
 #include "core/network/network_range.h"
 #include "core/network/remote_names.h"
 #include "core/network/ruleset.h"
+#include "core/wire/config_rules.h"
 #include "lib/base/default_ports.h"
 
 #include <stdlib.h>
@@ -229,7 +230,7 @@ static void add_published_port(struct builder *b, const struct replicas *all,
     const struct service *s = all->service->service;
     struct backends to = prefer_local(b, select_backends(b, all, want));
     bool active = service_is_active(b->catalog, s);
-    bool counted = active && spec->scale.max && spec->scale.metric != SCALE_BY_CPU;
+    bool counted = active && config_rules_scales_by_requests(spec);
     bool asleep = counted && !spec->scale.min && !want->local && !to.ready;
     uint32_t address = 0;
 

@@ -619,7 +619,11 @@ static void add_autoscaling(struct text_reply *l, const struct autoscaler *scali
         return;
     text_reply_add(l, "it autoscales from %u to %u instances, by %s", spec->min, spec->max,
                    scale_by_name(spec->metric));
-    if (scaled) {
+    if (spec->metric == SCALE_BY_QUEUE && coordinator_is_self(&c->catalog, &s->id) &&
+        !demand_total(&scaling->demand, &s->id, t->now_us, &(uint64_t){0}, &(bool){false})) {
+        text_reply_add(
+            l, "  its queues are not measured, so its count stays: see `kith why kith-gateway`");
+    } else if (scaled) {
         autoscaler_print(&text, scaled, spec);
         text_reply_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
     } else if (coordinator_is_self(&c->catalog, &s->id)) {

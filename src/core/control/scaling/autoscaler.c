@@ -82,17 +82,17 @@ static void print_load(struct buf *out, uint64_t thousandths)
                (unsigned long long)(thousandths % 1000 / 100));
 }
 
-static void print_idle_timeout(struct buf *out, const struct scaled_service *s)
+static void print_idle_timeout(struct buf *out, const struct scaled_service *s, const char *work)
 {
     kith_time idle_us = scale_pick_idle_timeout(&s->history.gaps);
 
     if (idle_us == KITH_NEVER) {
-        buf_str(out, "; stopping it between calls would cost more than keeping it running");
+        buf_printf(out, "; stopping it between %ss would cost more than keeping it running", work);
         return;
     }
     buf_str(out, "; it stops after ");
     duration_print(out, idle_us);
-    buf_str(out, " without a call");
+    buf_printf(out, " without a %s", work);
     if (s->history.gaps.count >= SCALE_GAPS_REQUIRED)
         buf_printf(out, ", the cheapest timeout for its last %u idle periods",
                    s->history.gaps.count);
@@ -103,7 +103,7 @@ void autoscaler_print(struct buf *out, const struct scaled_service *s,
 {
     const struct scale_decision *d = &s->decision;
 
-    buf_str(out, "load for ");
+    buf_str(out, spec->metric == SCALE_BY_QUEUE ? "jobs for " : "load for ");
     print_load(out, s->load.now);
     buf_str(out, " instances now");
     if (d->smoothed_load / 100 != s->load.now / 100) {
@@ -124,7 +124,7 @@ void autoscaler_print(struct buf *out, const struct scaled_service *s,
     else if (d->desired_count < spec->min)
         buf_printf(out, ", but scale.min is %u", spec->min);
     if (!spec->min)
-        print_idle_timeout(out, s);
+        print_idle_timeout(out, s, spec->metric == SCALE_BY_QUEUE ? "job" : "call");
     if (d->why == SCALE_RATE_LIMITED)
         buf_printf(out, "; it does not scale down, since it scaled up and down %u times a day",
                    SCALE_REVERSALS_PER_DAY);

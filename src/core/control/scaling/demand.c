@@ -13,6 +13,7 @@
 
 void demand_deinit(struct demand *d)
 {
+    queue_load_deinit(&d->queues);
     mem_free(d->items);
     *d = (struct demand){0};
 }
@@ -158,8 +159,6 @@ static bool measure_requests(const struct context *c, const struct alert_inputs 
     bool seen =
         service_load_measure(spec, facts->samples, facts->samples_n, &ret->load, &ret->misses_slo);
 
-    if (vertical_scale_is_enabled(&spec->scale))
-        ret->needs = service_load_max_needs(spec, facts->samples, facts->samples_n);
     const struct mesh_info *info =
         spec->scale.metric == SCALE_BY_CPU ? NULL : find_in_mesh(mesh, spec->name);
 
@@ -174,7 +173,7 @@ static bool measure_requests(const struct context *c, const struct alert_inputs 
 }
 
 /* Adds the connections to published ports, which bypass the mesh. Each counts as one request. */
-static bool measure_service(const struct context *c, const struct alert_inputs *facts,
+static bool measure_traffic(const struct context *c, const struct alert_inputs *facts,
                             const struct mesh_status *mesh, const struct service *s,
                             struct demand_entry *ret)
 {
@@ -201,6 +200,25 @@ static bool measure_service(const struct context *c, const struct alert_inputs *
         return true;
     }
     return seen;
+}
+
+/* `ret` has the time of the measurement. */
+static bool measure_service(const struct demand *d, const struct context *c,
+                            const struct alert_inputs *facts, const struct mesh_status *mesh,
+                            const struct service *s, struct demand_entry *ret)
+{
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
+
+    if (vertical_scale_is_enabled(&spec->scale))
+        ret->needs = service_load_max_needs(spec, facts->samples, facts->samples_n);
+    if (spec->scale.metric != SCALE_BY_QUEUE)
+        return measure_traffic(c, facts, mesh, s, ret);
+    bool known = queue_load_find(&d->queues, &s->id, ret->reported_us, &ret->load);
+
+    /* Each host measures the whole load, so their reports must not add up. */
+    ret->load = ret->load < UINT32_MAX ? ret->load : UINT32_MAX;
+    ret->load_ceiling = (uint32_t)ret->load;
+    return known;
 }
 
 /* ---- reporting to the coordinator ---- */
@@ -272,9 +290,11 @@ void demand_measure(struct demand *d, struct context *c, const struct alert_inpu
 
         if (!spec)
             continue;
-        own.unmeasured = !measure_service(c, facts, mesh, s, &own);
-        /* Without measurements, report only to relay the idle time of a service that may scale to zero. */
-        if (own.unmeasured && (spec->min || !has_reports(d, &s->id, t->now_us)))
+        own.unmeasured = !measure_service(d, c, facts, mesh, s, &own);
+        bool has_needs = own.needs.cpu_millis || own.needs.memory_bytes;
+
+        /* Without a load, report only the needs, or the idle time of a service that may scale to zero. */
+        if (own.unmeasured && !has_needs && (spec->min || !has_reports(d, &s->id, t->now_us)))
             continue;
         update_idle_since(d, &own, t->now_us);
         publish_report(d, c, t, &own);
@@ -293,7 +313,7 @@ void demand_report_spikes(struct demand *d, struct context *c, const struct aler
         struct demand_entry own = {.service = s->id, .node = c->self, .reported_us = t->now_us};
         const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
 
-        if (!spec || spec->metric == SCALE_BY_CPU || !measure_service(c, facts, mesh, s, &own))
+        if (!spec || spec->metric == SCALE_BY_CPU || !measure_service(d, c, facts, mesh, s, &own))
             continue;
         const struct demand_entry *last = find_entry(d, &s->id, &c->self);
         uint64_t before = last ? last->load : 0;

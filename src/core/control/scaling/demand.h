@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_DEMAND_H
 #define KITH_CONTROL_DEMAND_H
 /*
- * Collects the autoscaler's input: the load (service_load.h) of services with `scale:`. Each host reports its
- * measurements whenever its metrics are sampled, and immediately after a large increase. Reports go to the service's
+ * Collects the autoscaler's input: the load (service_load.h, queue_load.h) of services with `scale:`. Each host reports
+ * its measurements whenever its metrics are sampled, and immediately after a large increase. Reports go to the service's
  * coordinator, the host that makes its scaling decisions, and to the host that would succeed the coordinator
  * (placement/coordinator.h), which can then take over with complete data.
  *
@@ -10,6 +10,7 @@
  */
 #include "core/control/alerts/alert_inputs.h"
 #include "core/control/common/context.h"
+#include "core/control/scaling/queue_load.h"
 #include "core/control/scaling/vertical_scale.h"
 #include "core/wire/gen/client.h"
 
@@ -36,6 +37,7 @@ struct demand_entry {
 struct demand { /* zero-initialize for an empty set */
     struct demand_entry *items;
     uint32_t count, capacity;
+    struct queue_loads queues;
 };
 
 void demand_deinit(struct demand *d);

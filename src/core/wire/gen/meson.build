@@ -1,5 +1,5 @@
 # C out of proto/*.toml. The generator compares this list with the directory, so a file that is missing here fails the build.
-wire_schemas = ['access', 'alert', 'audit', 'backup', 'batch', 'bridge', 'client', 'copy', 'dns', 'dns_records', 'envelope', 'firewall', 'flag', 'gateway', 'graph', 'heal', 'health', 'history', 'holder', 'https', 'image', 'ingress', 'inventory', 'key', 'logs', 'member', 'metrics', 'network', 'operation', 'overlay', 'parcel', 'push', 'query', 'release', 'rotation', 'run', 'secret', 'service', 'snapshot', 'source', 'stack', 'state', 'stream', 'telemetry', 'topic', 'traffic', 'transfer', 'trust', 'volume']
+wire_schemas = ['access', 'alert', 'audit', 'backup', 'batch', 'bridge', 'client', 'copy', 'dns', 'dns_records', 'envelope', 'firewall', 'flag', 'gateway', 'graph', 'heal', 'health', 'history', 'holder', 'https', 'image', 'ingress', 'inventory', 'key', 'logs', 'member', 'metrics', 'network', 'operation', 'overlay', 'parcel', 'push', 'query', 'queue_depth', 'release', 'rotation', 'run', 'secret', 'service', 'snapshot', 'source', 'stack', 'state', 'stream', 'telemetry', 'topic', 'traffic', 'transfer', 'trust', 'volume']
 
 wire_outputs = []
 wire_inputs = []

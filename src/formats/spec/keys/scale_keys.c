@@ -11,6 +11,7 @@
 static const struct schema_choice choices[] = {{"cpu", SCALE_BY_CPU, false},
                                                {"requests", SCALE_BY_REQUESTS, false},
                                                {"latency", SCALE_BY_LATENCY, false},
+                                               {"queue", SCALE_BY_QUEUE, false},
                                                {NULL, 0, false}};
 
 static const struct schema_key cpu_keys[] = {
@@ -31,7 +32,7 @@ static const struct schema_key keys[] = {
     {"min", "min: 1", SCHEMA_U32, FIELD(min), .max = SERVICE_FILE_MAX_COUNT},
     {"max", "max: 10", SCHEMA_U32, .required = true, FIELD(max), .min = 1,
      .max = SERVICE_FILE_MAX_COUNT},
-    {"by", "by: cpu, requests or latency", SCHEMA_CHOICE, FIELD(metric), .choices = choices},
+    {"by", "by: cpu, requests, latency or queue", SCHEMA_CHOICE, FIELD(metric), .choices = choices},
     {"strict", "strict: true", SCHEMA_BOOL, FIELD(strict)},
     {"at_once", "at_once: 20", SCHEMA_U32, FIELD(concurrency), .min = 1, .max = 100000},
     {"cpu", "cpu: {min: 0.1, max: 2}", SCHEMA_MAP, .sub = &cpu_schema},
@@ -53,6 +54,9 @@ void scale_read(struct schema_context *c, const struct schema_key *key,
     if (scale.concurrency && scale.metric == SCALE_BY_CPU)
         spec_error(c->errors, node->at,
                    "scale.at_once: applies only to by: requests or latency: remove it");
+    if (scale.concurrency && scale.metric == SCALE_BY_QUEUE)
+        spec_error(c->errors, node->at,
+                   "scale.at_once: does not apply to by: queue: set the queue's concurrency");
     if (scale.cpu_max && scale.cpu_min > scale.cpu_max)
         spec_error(c->errors, node->at, "scale.cpu: min is greater than max");
     if (scale.memory_max && scale.memory_min > scale.memory_max)
@@ -83,12 +87,10 @@ void scale_check(struct schema_context *c, struct service_spec *spec,
     if (spec->scale.metric == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
         spec_error(c->errors, scale->at,
                    "scale.by: latency requires an SLO: write sla: {latency_p95: 200ms}");
-    if (!spec->scale.min &&
-        (spec->scale.metric == SCALE_BY_CPU ||
-         (spec->mesh.kind == MESH_KIND_NONE && !config_rules_wakes_by_port(spec))))
+    if (!spec->scale.min && !config_rules_can_wake(spec))
         spec_error(
             c->errors, scale->at,
-            "scale.min: 0 requires by: requests, and `mesh:` or a port that all hosts publish, "
+            "scale.min: 0 requires by: queue, or by: requests and `mesh:` or a port that all hosts publish, "
             "so that a request can start the service");
 }
 

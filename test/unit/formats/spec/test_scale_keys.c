@@ -37,7 +37,7 @@ static void invalid_settings_are_reported(void **state)
     refuse(LEAST "scale: {min: 1}\n", "3:8: scale.max is missing; write max: 10");
     refuse(LEAST "scale: {max: 5}\ncount: 3\n", "4:8: count: cannot be used with scale");
     refuse(LEAST "scale: {min: 0, max: 5}\n",
-           "3:8: scale.min: 0 requires by: requests, and `mesh:` or a port");
+           "3:8: scale.min: 0 requires by: queue, or by: requests and `mesh:` or a port");
     refuse(LEAST "scale: {max: 5, by: latency}\n", "3:8: scale.by: latency requires an SLO");
     refuse(LEAST "scale: {max: 5, at_once: 3}\n",
            "3:8: scale.at_once: applies only to by: requests");

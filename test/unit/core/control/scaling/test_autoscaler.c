@@ -1,6 +1,7 @@
 #include "core/control/scaling/autoscaler.h"
 
 #include "core/control/scaling/service_load.h"
+#include "core/wire/gen/queue_depth.h"
 #include "world.h"
 
 #include "test.h"
@@ -235,6 +236,66 @@ static void published_ports_keep_a_service_awake(void **state)
     world_free(w);
 }
 
+/* Each host's gateway reports the queue for that long. With NULL, it cannot measure it. */
+static void report_queue(struct world *w, const struct queue_depth *depth, unsigned seconds)
+{
+    struct buf payload = {0};
+
+    report_queue_depths_encode(&payload,
+                               &(struct report_queue_depths){.items = depth, .items_n = !!depth});
+    for (unsigned i = 0; i < seconds; i += 10) {
+        for (unsigned k = 0; k < w->nodes_n; k++)
+            world_request(w, k, WIRE_REPORT_QUEUE_DEPTHS, buf_bytes(&payload));
+        measure(w, 0);
+    }
+    buf_deinit(&payload);
+}
+
+static uint32_t wanted_workers(struct world *w)
+{
+    return world_service(w, 0, "shop-web")->count.count;
+}
+
+static void workers_follow_their_queue(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = web(0, 20);
+    const struct handler_spec mail = {.kind = HANDLER_KIND_QUEUE,
+                                      .name = bytes_str("mail"),
+                                      .path = bytes_str("/mail"),
+                                      .port = spec.ports[0].name,
+                                      .concurrency = 4};
+    struct queue_depth depth = {.queue = bytes_str("shop:mail")};
+
+    spec.count = 1;
+    spec.scale.metric = SCALE_BY_QUEUE;
+    world_apply(w, 0, &spec, 1);
+    assert_true(world_refused(w, "requires a queue"));
+    spec.name = bytes_str("shop-web");
+    spec.stack = (struct stack_member){.name = bytes_str("shop"), .service = bytes_str("web")};
+    spec.handlers = &mail;
+    spec.handlers_n = 1;
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_healthy(w, 1, "shop-web") == 1, 10 * KITH_SEC);
+    report_queue(w, NULL, 900);
+    assert_int_equal(wanted_workers(w), 1);
+    report_queue(w, &depth, 900);
+    assert_int_equal(wanted_workers(w), 0);
+    depth.jobs = 4;
+    report_queue(w, &depth, 10);
+    assert_int_equal(wanted_workers(w), scale_count_for_load(1000, /* strict= */ false));
+    depth.jobs = 40;
+    report_queue(w, &depth, 20);
+    assert_int_equal(wanted_workers(w), scale_count_for_load(10000, /* strict= */ false));
+    report_queue(w, NULL, 900);
+    assert_int_equal(wanted_workers(w), scale_count_for_load(10000, /* strict= */ false));
+    depth = (struct queue_depth){.queue = depth.queue, .used = true};
+    report_queue(w, &depth, 1200);
+    assert_int_equal(wanted_workers(w), 1);
+    world_free(w);
+}
+
 static void a_file_that_is_applied_again_leaves_the_count(void **state)
 {
     (void)state;
@@ -387,6 +448,7 @@ int main(void)
         cmocka_unit_test(idle_service_stops_despite_coordinator_restarts),
         cmocka_unit_test(first_request_scales_up_from_zero_immediately),
         cmocka_unit_test(published_ports_keep_a_service_awake),
+        cmocka_unit_test(workers_follow_their_queue),
         cmocka_unit_test(a_file_that_is_applied_again_leaves_the_count),
         cmocka_unit_test(why_reports_the_inputs_of_the_decision),
         cmocka_unit_test(instances_are_resized_to_their_usage),
