@@ -1,5 +1,6 @@
 /* kith-bus: the commands and the services of the message bus. */
 #include "addons/bus/gateway/daemon/gateway_serve.h"
+#include "addons/bus/jobs/daemon/stack_queues.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/cli_request.h"
 
@@ -119,5 +120,7 @@ static int run_command(struct kith *k)
 
 int main(int argc, char **argv)
 {
-    return kith_main(argc, argv, (struct add_ons){.bus = run_command});
+    return kith_main(
+        argc, argv,
+        (struct add_ons){.bus = run_command, .take_down_queues = stack_queues_take_down});
 }

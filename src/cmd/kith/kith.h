@@ -21,6 +21,9 @@ struct kith;
 struct add_ons {
     int (*bus)(struct kith *k);
     int (*earn)(struct kith *k);
+    /* With `bus`: stack_queues_take_down() */
+    int (*take_down_queues)(struct connection *conn, struct bytes stack, bool deletes,
+                            bool *ret_found);
 };
 
 struct kith {

@@ -6,6 +6,7 @@
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
+#include "core/control/services/bus.h"
 #include "formats/compose/key_table.h"
 #include "formats/compose/model_json.h"
 #include "lib/base/name_syntax.h"
@@ -73,6 +74,14 @@ static int keep_or_remove_volumes(struct kith *k, const struct stack_info *stack
     return status;
 }
 
+static int keep_or_remove_queues(struct kith *k, struct bytes stack, bool *ret_found)
+{
+    bool removes = args_has(&k->args, FLAG_VOLUMES);
+
+    return k->add_ons.bus ? k->add_ons.take_down_queues(&k->conn, stack, removes, ret_found)
+                          : KITH_DONE;
+}
+
 /* Data are removed only after everything that writes to them has stopped. */
 static int tear_down_stack(struct kith *k, const struct stack_info *stack, struct arena *mem)
 {
@@ -88,12 +97,17 @@ static int tear_down_stack(struct kith *k, const struct stack_info *stack, struc
                                    clock_now_us() + cli_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
     if (status == KITH_DONE)
         status = keep_or_remove_volumes(k, stack);
+    if (status == KITH_DONE)
+        status = keep_or_remove_queues(k, stack->name, &(bool){false});
     return status ? status : remove_stack(k, stack->name, args_has(&k->args, FLAG_VOLUMES));
 }
 
-/* Whether the stack has volumes, but was never deployed, as after an interrupted clone. */
-static bool has_only_volumes(struct kith *k, struct bytes name)
+/* Deletes the data of a stack that does not exist: volumes after an interrupted clone, or queues after `kith down`.
+ * Returns false if there are none. */
+static bool remove_leftovers(struct kith *k, struct bytes name, int *ret_status)
 {
+    bool had_queues = false;
+
     if (!stack_name_is_valid(name))
         return false;
     const struct stack_list *stacks = connection_query(
@@ -101,15 +115,18 @@ static bool has_only_volumes(struct kith *k, struct bytes name)
 
     if (!stacks || stacks->stacks_n)
         return false;
+    *ret_status = keep_or_remove_queues(k, name, &had_queues);
     const struct volume_list *volumes =
         connection_query(&k->conn, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = name},
                          WIRE_VOLUME_LIST, CONN_TIMEOUT_MS);
 
-    for (uint32_t i = 0; volumes && i < volumes->volumes_n; i++) {
-        if (volumes->volumes[i].state != VOLUME_STATE_REMOVING)
+    for (uint32_t i = 0; !*ret_status && volumes && i < volumes->volumes_n; i++) {
+        if (volumes->volumes[i].state != VOLUME_STATE_REMOVING) {
+            *ret_status = keep_or_remove_volumes(k, &(struct stack_info){.name = name});
             return true;
+        }
     }
-    return false;
+    return had_queues || *ret_status;
 }
 
 static int kith_down(struct kith *k)
@@ -119,8 +136,15 @@ static int kith_down(struct kith *k)
     int status = cli_refuse_converged(k);
     const char *name = kith_word(k, 0) ? kith_word(k, 0) : k->args.text[FLAG_STACK];
 
-    if (!status && name && args_has(&k->args, FLAG_VOLUMES) && has_only_volumes(k, bytes_str(name)))
-        return keep_or_remove_volumes(k, &(struct stack_info){.name = bytes_str(name)});
+    /* Only kith-bus can reach the stack's queues. It runs this function again. */
+    if (!status && !k->add_ons.bus &&
+        connection_query(&k->conn, WIRE_GET_SERVICES,
+                         &(struct get_services){.service = bytes_str(BUS_SERVICE)}, WIRE_SERVICES,
+                         CONN_TIMEOUT_MS))
+        return kith_bus(k);
+    if (!status && name && args_has(&k->args, FLAG_VOLUMES) &&
+        remove_leftovers(k, bytes_str(name), &status))
+        return status;
     const struct stack_info *stack = status ? NULL : stacks_require(k, kith_word(k, 0), &status);
 
     if (!stack)
@@ -265,8 +289,8 @@ static const struct verb verbs[] = {
      kith_ps},
     {"down", "[STACK]", 0, 1, COMPOSE_FLAGS | F(VOLUMES) | F(WAIT),
      "stop and remove a stack's services",
-     "Its volumes stay for the next deploy, unless --volumes is given. The default is the stack of the\n"
-     "Compose project in the working directory. It always waits until the services are gone.\n",
+     "Its volumes and queues stay for the next deploy, unless --volumes is given. The default is the\n"
+     "stack of the Compose project in the working directory. It always waits until the services are gone.\n",
      "kith down shop", kith_down},
     {"compose config", "", 0, 0, COMPOSE_FLAGS, "print a Compose project with everything resolved",
      "Merges the files, substitutes variables and expands short syntax, like `docker compose config`. The\n"

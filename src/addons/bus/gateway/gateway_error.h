@@ -11,10 +11,14 @@
     X(FORBIDDEN, 403, "forbidden")                                                                 \
     X(NOT_FOUND, 404, "not_found")                                                                 \
     X(WRONG_METHOD, 405, "wrong_method")                                                           \
+    X(NAME_TAKEN, 409, "name_taken")                                                               \
+    X(EXPIRED, 410, "expired")                                                                     \
     X(NO_VERSION, 412, "no_such_version")                                                          \
     X(TOO_LARGE, 413, "too_large")                                                                 \
     X(WRONG_TYPE, 415, "wrong_type")                                                               \
+    X(KEY_REUSED, 422, "key_reused")                                                               \
     X(OVERLOADED, 429, "overloaded")                                                               \
+    X(DAMAGED, 500, "damaged")                                                                     \
     X(HANDLER_FAILED, 502, "handler_failed")                                                       \
     X(INVALID_RESULT, 502, "invalid_result")                                                       \
     X(LOST, 502, "may_have_run")                                                                   \

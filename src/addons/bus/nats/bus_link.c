@@ -354,7 +354,7 @@ struct traceparent bus_trace_read(const struct nats_frame *f)
     return traceparent_read(value.len ? value : nats_frame_header(lines, "Traceparent"));
 }
 
-static void read_stored(struct bus_stored *ret, const json_t *response, struct arena *mem)
+void bus_stored_read(struct bus_stored *ret, const json_t *response, struct arena *mem)
 {
     const json_t *m = json_object_get(response, "message");
     const char *to = json_string_value(json_object_get(m, "subject"));
@@ -382,7 +382,7 @@ int bus_stored_parse(struct bus_stored *ret, const struct nats_frame *response, 
 
     if (!parsed)
         return refusal.code == 404 ? BUS_NONE : BUS_READ_ERROR;
-    read_stored(ret, parsed, mem);
+    bus_stored_read(ret, parsed, mem);
     json_decref(parsed);
     return 0;
 }
@@ -404,7 +404,7 @@ int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stre
         kith_failed("%s: %s", stream, refusal.text);
     if (!response)
         return BUS_READ_ERROR;
-    read_stored(ret, response, mem);
+    bus_stored_read(ret, response, mem);
     json_decref(response);
     return 0;
 }

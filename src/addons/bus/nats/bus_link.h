@@ -96,6 +96,7 @@ struct bus_stored {
     uint64_t seq;
     struct bytes time; /* RFC 3339 */
 };
+void bus_stored_read(struct bus_stored *ret, const json_t *response, struct arena *mem);
 /* Results other than 0 of the next two functions. */
 enum { BUS_NONE = 1, BUS_READ_ERROR = 2 };
 int bus_stored_parse(struct bus_stored *ret, const struct nats_frame *response, struct arena *mem);

@@ -1,5 +1,6 @@
 #include "addons/bus/queues/bus_streams.h"
 
+#include "addons/bus/jobs/queue_stream.h"
 #include "addons/bus/server/bus_growing.h"
 #include "lib/base/subject.h"
 
@@ -134,6 +135,10 @@ static int describe_workers(struct bus_link *b, json_t *queue, const char *name,
                         json_integer(int_field(config, "ack_wait") / NS_PER_MS));
     json_object_set_new(queue, "tries", json_integer(int_field(config, "max_deliver")));
     json_object_set_new(queue, "backoff_ms", delays_in_ms(json_object_get(config, "backoff")));
+    json_t *declared = queue_stream_declared_settings(info);
+
+    if (declared)
+        json_object_update_new(queue, declared);
     json_decref(info);
     return KITH_DONE;
 }

@@ -21,6 +21,7 @@ struct gateway {
     struct gateway_handlers *handlers;
     struct gateway_worker *worker;
     struct gateway_cache *cache;
+    struct gateway_jobs *jobs;
     unsigned busy_n; /* work in progress, which a shutdown awaits */
     bool stopping;   /* no new work is taken from the bus */
 };

@@ -1,7 +1,7 @@
 #ifndef KITH_GATEWAY_AGENT_H
 #define KITH_GATEWAY_AGENT_H
 /*
- * The gateway's only process that stays root, because the daemon's socket must be opened again after each restart of
+ * A process of the gateway that stays root, because the daemon's socket must be opened again after each restart of
  * the daemon. It reads nothing but single bytes from the gateway, and responds with records: a header, followed by an
  * encoded message.
  */

@@ -1,6 +1,8 @@
 #include "addons/bus/gateway/daemon/gateway_routes.h"
 
 #include "addons/bus/gateway/daemon/gateway_workflow.h"
+#include "addons/bus/jobs/daemon/job_routes.h"
+#include "addons/bus/jobs/daemon/result_route.h"
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/rpc/daemon/bus_reply.h"
 #include "lib/base/ascii.h"
@@ -50,6 +52,8 @@ static enum gateway_error post_call(struct gateway *g, struct http_exchange *x, 
     struct call_request call;
     enum gateway_error error = read_call(&call, x, name, why);
 
+    if (!error && job_routes_is_async(x))
+        return job_routes_store_call(g, x, &call, /* is_workflow= */ false, why);
     return error ? error : gateway_call_start(g, &call, why);
 }
 
@@ -59,6 +63,8 @@ static enum gateway_error post_workflow(struct gateway *g, struct http_exchange 
     struct call_request call;
     enum gateway_error error = read_call(&call, x, name, why);
 
+    if (!error && job_routes_is_async(x))
+        return job_routes_store_call(g, x, &call, /* is_workflow= */ true, why);
     return error ? error : gateway_workflow_start(g, &call, why);
 }
 
@@ -71,6 +77,9 @@ static const struct route {
 } routes[] = {
     {"POST", "/call/", post_call},
     {"POST", "/workflow", post_workflow},
+    {"POST", "/queue/", job_routes_post_queue},
+    {"POST", "/publish/", job_routes_post_publish},
+    {"GET", "/results/", result_route_get},
 };
 #define ROUTES_N (sizeof(routes) / sizeof(*routes))
 

@@ -7,6 +7,8 @@
 #include "addons/bus/gateway/daemon/gateway_http.h"
 #include "addons/bus/gateway/daemon/gateway_ports.h"
 #include "addons/bus/gateway/daemon/gateway_worker.h"
+#include "addons/bus/jobs/daemon/gateway_jobs.h"
+#include "addons/bus/jobs/daemon/queue_keeper.h"
 #include "lib/os/curl_calls.h"
 
 #include <errno.h>
@@ -49,7 +51,8 @@ void gateway_on_bus_change(struct gateway *g)
 
 void gateway_on_message(struct gateway *g, const struct nats_frame *f)
 {
-    gateway_worker_on_call(g, f);
+    if (!gateway_jobs_on_message(g, f))
+        gateway_worker_on_call(g, f);
 }
 
 /* ---- the loop ---- */
@@ -126,7 +129,8 @@ int gateway_serve(struct connection *conn, const char *health_address)
     static struct gateway g = {.ports = &ports}; /* It lasts as long as the process. */
 
     signal(SIGPIPE, SIG_IGN);
-    int agent_fd = gateway_agent_start(conn);
+    int keeper_fd = queue_keeper_start(conn);
+    int agent_fd = keeper_fd < 0 ? -1 : gateway_agent_start(conn);
 
     if (agent_fd < 0 || (g.epoll_fd = epoll_create1(EPOLL_CLOEXEC)) < 0)
         return kith_failed("cannot start: %s", strerror(errno));
@@ -144,5 +148,6 @@ int gateway_serve(struct connection *conn, const char *health_address)
         return kith_failed("cannot start its HTTP server");
     gateway_bus_start(&g);
     gateway_feed_start(&g, agent_fd);
+    gateway_jobs_start(&g, keeper_fd);
     return run_loop(&g);
 }

@@ -1,0 +1,76 @@
+#include "addons/bus/jobs/daemon/stack_queues.h"
+
+#include "addons/bus/jobs/queue_stream.h"
+#include "addons/bus/queues/bus_streams.h"
+#include "core/wire/handlers.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* Takes ownership of `filter`. A missing stream has nothing to purge. */
+static int purge_subjects(struct bus_link *b, const char *request, json_t *filter)
+{
+    struct bus_refusal refusal;
+    json_t *done = bus_api_try(b, request, json_pack("{s:o}", "filter", filter), &refusal);
+
+    json_decref(done);
+    if (done || refusal.code == 404)
+        return KITH_DONE;
+    return refusal.code ? kith_failed("%s", refusal.text) : KITH_FAILED;
+}
+
+static int delete_queue(struct bus_link *b, const char *name)
+{
+    kith_progress("deleting the queue %s", name);
+    int status = purge_subjects(b, "STREAM.PURGE." BUS_DEAD, json_sprintf("dead.%s.>", name));
+
+    if (status == KITH_DONE)
+        status = purge_subjects(b, "STREAM.PURGE." BUS_LATER, json_sprintf("later.%s", name));
+    return status ? status : bus_stream_remove(b, name, /* queue= */ true);
+}
+
+static int take_down_stream(struct bus_link *b, const json_t *info, struct bytes stack,
+                            bool deletes, bool *ret_found)
+{
+    const char *name = json_string_value(json_object_get(json_object_get(info, "config"), "name"));
+    uint64_t jobs = queue_stream_read_state(info).jobs;
+
+    if (!name || !queue_stream_is_own(info))
+        return KITH_DONE;
+    bus_reset_deadline(b);
+    if (deletes && strcmp(name, BUS_RESULTS) == 0)
+        return purge_subjects(b, "STREAM.PURGE." BUS_RESULTS,
+                              json_sprintf(BUS_RESULT "*." BYTES_FMT, BYTES_ARG(stack)));
+    if (!bytes_starts(bytes_str(name), stack) || name[stack.len] != HANDLER_SEPARATOR)
+        return KITH_DONE;
+    *ret_found = true;
+    if (!deletes && jobs)
+        kith_progress("keeping the queue %s with %" PRIu64 " job%s", name, jobs,
+                      jobs == 1 ? "" : "s");
+    return deletes ? delete_queue(b, name) : KITH_DONE;
+}
+
+int stack_queues_take_down(struct connection *conn, struct bytes stack, bool deletes,
+                           bool *ret_found)
+{
+    struct bus_link b;
+    const json_t *info;
+    size_t i;
+    json_t *streams = bus_open_quietly(&b, conn) ? bus_list_streams(&b) : NULL;
+    int status = KITH_DONE;
+
+    *ret_found = false;
+    if (!streams && deletes)
+        kith_progress("kith: warning: any queues and results of " BYTES_FMT " are kept: %s",
+                      BYTES_ARG(stack),
+                      b.holder.has_token ? "your token may not list the queues"
+                                         : "the message bus does not respond");
+    json_array_foreach(streams, i, info)
+    {
+        if (status == KITH_DONE)
+            status = take_down_stream(&b, info, stack, deletes, ret_found);
+    }
+    json_decref(streams);
+    bus_close(&b);
+    return status;
+}

@@ -1,0 +1,32 @@
+#ifndef KITH_BUS_QUEUE_REPORT_H
+#define KITH_BUS_QUEUE_REPORT_H
+/*
+ * What the queue keeper (daemon/queue_keeper.h) tells its gateway about the streams of the bus. Pure.
+ *
+ * A report is JSON. NULL is a report that knows nothing.
+ */
+#include "addons/bus/jobs/result_id.h"
+
+#include <jansson.h>
+
+enum queue_status {
+    QUEUE_MISSING,
+    QUEUE_READY,
+    QUEUE_FOREIGN, /* its name or its subject belongs to a stream that no gateway created */
+};
+
+struct reported_queue {
+    const char *name; /* STACK:NAME, or BUS_CALLS */
+    enum queue_status status;
+    bool is_exported;
+    int64_t oldest_ms; /* as in `struct queue_state` */
+};
+
+/* `kept_ms` is for how long results are kept; 0 if unknown. */
+json_t *queue_report_new(int64_t kept_ms);
+void queue_report_add(json_t *report, const struct reported_queue *q);
+
+enum queue_status queue_report_status(const json_t *report, const char *name);
+struct result_horizon queue_report_horizon(json_t *report, struct bytes owner, int64_t now_ms);
+
+#endif

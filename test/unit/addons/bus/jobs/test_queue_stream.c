@@ -1,0 +1,63 @@
+/* The streams of declared queues and of results. */
+#include "addons/bus/jobs/queue_stream.h"
+
+#include "lib/base/rehearsal_names.h"
+#include "test.h"
+
+static void only_own_streams_and_consumers_are_recognized(void **state)
+{
+    (void)state;
+    json_t *own = json_pack("{s:o}", "config", queue_stream_config("shop:mail", "shop:mail", 3));
+    json_t *foreign = json_pack("{s:{s:s}}", "config", "description", "{\"tries\": 1}");
+    json_t *consumer = json_pack("{s:o}", "config",
+                                 queue_stream_consumer_config(&(struct handler_spec){.tries = 3}));
+    json_t *settings = queue_stream_declared_settings(consumer);
+
+    assert_true(queue_stream_is_own(own) && !queue_stream_is_own(foreign));
+    assert_null(queue_stream_declared_settings(foreign));
+    assert_int_equal(json_integer_value(json_object_get(settings, "tries")), 3);
+    json_decref(own);
+    json_decref(foreign);
+    json_decref(consumer);
+    json_decref(settings);
+}
+
+static void a_full_stream_keeps_results_for_a_shorter_time(void **state)
+{
+    (void)state;
+    json_t *info =
+        json_pack("{s:o, s:{s:i, s:s}}", "config", queue_stream_results_config(KITH_MIN, 1),
+                  "state", "messages", 1, "first_ts", "1970-01-01T00:01:30.123456789Z");
+
+    assert_int_equal(queue_stream_results_kept_since_ms(info, 100000), 40000);
+    json_object_set_new(json_object_get(info, "state"), "bytes", json_integer(1 << 30));
+    assert_int_equal(queue_stream_results_kept_since_ms(info, 100000), 90123);
+    json_decref(info);
+}
+
+static void only_a_scratch_stack_loses_its_jobs(void **state)
+{
+    (void)state;
+    struct arena mem = {0};
+    struct bytes stack = rehearsal_name_make(bytes_str("shop"), &(struct ulid){{1}}, &mem);
+    const char *scratch = arena_printf(&mem, BYTES_FMT ":mail", BYTES_ARG(stack));
+
+    assert_true(queue_stream_is_obsolete("shop:mail", 0, KITH_HOUR));
+    assert_false(queue_stream_is_obsolete("shop:mail", 0, KITH_MIN));
+    assert_false(queue_stream_is_obsolete("shop:mail", 1, 1000 * KITH_HOUR));
+    assert_false(queue_stream_is_obsolete("KITH-RESULTS", 0, KITH_HOUR));
+    assert_true(queue_stream_is_obsolete(scratch, 1, KITH_MIN));
+    assert_false(queue_stream_is_obsolete(scratch, 1, KITH_SEC));
+    arena_deinit(&mem);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_own_streams_and_consumers_are_recognized),
+        cmocka_unit_test(a_full_stream_keeps_results_for_a_shorter_time),
+        cmocka_unit_test(only_a_scratch_stack_loses_its_jobs),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
