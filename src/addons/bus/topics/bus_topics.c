@@ -111,9 +111,13 @@ int bus_connect_local_daemon(struct connection *conn)
 int bus_drop_root(const char *service)
 {
     uint32_t id = own_user_builtin_id(bytes_str(service));
+    int death_signal =
+        0; /* A change of user clears it, and the service would outlive its kith-run. */
 
+    (void)prctl(PR_GET_PDEATHSIG, &death_signal);
     if (geteuid() == 0 &&
-        (setgroups(0, NULL) || setgid(id) || setuid(id) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)))
+        (setgroups(0, NULL) || setgid(id) || setuid(id) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) ||
+         prctl(PR_SET_PDEATHSIG, death_signal)))
         return kith_failed("cannot change to the user id of %s", service);
     return KITH_DONE;
 }
