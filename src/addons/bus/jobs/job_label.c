@@ -25,7 +25,7 @@ struct bytes job_label_owner(const struct gateway_instance *caller, struct arena
 {
     return caller->stack.len
                ? caller->stack
-               : bytes_str(arena_printf(mem, "~" BYTES_FMT, BYTES_ARG(caller->service)));
+               : bytes_str(arena_printf(mem, "service." BYTES_FMT, BYTES_ARG(caller->service)));
 }
 
 /* Omits an empty value. A line break ends the value. */
