@@ -12,12 +12,13 @@ from collections.abc import Iterator
 
 from bench_rows import Rows
 from bench_calls import calls, start
+from bench_jobs import jobs
 from cluster import ROOT, Cluster, Failed, Peer, wait
 from drivers.nats import Nats, Refused, is_acknowledgement, server_program
 from fetch import fetched, for_services
 from foreign import Foreign
 
-PARTS = ("rate", "dead", "calls", "stop", "cache")
+PARTS = ("rate", "dead", "calls", "jobs", "stop", "cache")
 MESSAGES, IN_FLIGHT, LETTERS = 640, 64, 5000
 TURNS = 18  # of so many messages, in each round
 PAYLOAD = b"x" * 200
@@ -234,6 +235,8 @@ def messages(options: argparse.Namespace) -> Rows:
         of_one_server(rows, rounds, options.rows)
     if "calls" in options.rows:
         calls(rows, rounds)
+    if "jobs" in options.rows:
+        jobs(rows, rounds)
     if "stop" in options.rows:
         stops(rows, rounds)
     return rows

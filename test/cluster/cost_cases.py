@@ -197,6 +197,7 @@ PARSERS = {
                                      ("conditions", 30, lambda n: each(n, "PathPrefix(`/a`)", " && "))]},
     "toml": {WHOLE: BYTES + [("keys", 20, lambda n: each(n, "k@ = 'v'", "\n")), ("tables", 20, lambda n: each(n, "[[a.b]]\nk = @", "\n")),
                              ("one line", 8, lambda n: "a = [%s]" % each(n, "@", ", "))]},
+    "job": {WHOLE: BYTES + [("headers", 50, lambda n: "A: b\r\n" * n + "\r\n")]},
     "mesh": {WHOLE: BYTES},
     "routes": {WHOLE: BYTES},
     "nats": {WHOLE: [("frames", 50, lambda n: "MSG a 1 3\r\nabc\r\n" * n),
