@@ -134,7 +134,7 @@ def restarts_fail_no_call(lab: GatewayLab) -> None:
 
 def a_service_on_the_network_of_the_host_uses_its_token(lab: GatewayLab) -> None:
     """A service on the host's network is known by its token."""
-    agent = {**lab.service(on=1), "network_mode": "host", "expose": [], "command": ["sleep", "600"], "environment": {"TOKEN": "${token}"}}
+    agent = {**lab.service(on=1, env={"TOKEN": "${token}"}), "network_mode": "host", "expose": [], "command": ["sleep", "600"]}
     lab.deploy("shop", {**shop(lab, "2"), "agent": agent})
     token = lab.execute("shop-agent", "printenv", "TOKEN").strip()
     host = Client(lab.host(lab.peers[0]), "127.0.0.1", PORT)
