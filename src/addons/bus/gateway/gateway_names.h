@@ -9,7 +9,7 @@
  *   stacks excludes isolated callers, and copies: stacks whose service of the same name declares the same handler.
  * - Any other name is a cluster-wide subject, which the caller's `messages: {publish: [...]}` must allow.
  */
-#include "addons/bus/gateway/directory.h"
+#include "addons/bus/gateway/gateway_directory.h"
 #include "addons/bus/gateway/gateway_error.h"
 
 #define GATEWAY_NAME_MAX 255 /* with a range */

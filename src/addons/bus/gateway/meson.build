@@ -1,6 +1,6 @@
 # The decisions of the HTTP gateway. daemon/ is a part of kith-bus.
 kith_bus_gateway_sources = files(
-    'directory.c',
+    'gateway_directory.c',
     'gateway_error.c',
     'gateway_names.c',
 )

@@ -8,7 +8,7 @@
  * A function that starts something never runs its callback before it returns. A callback may free the struct that it
  * belongs to.
  */
-#include "addons/bus/gateway/directory.h"
+#include "addons/bus/gateway/gateway_directory.h"
 
 struct gateway {
     int epoll_fd;

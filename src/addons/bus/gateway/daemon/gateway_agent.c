@@ -1,6 +1,6 @@
 #include "addons/bus/gateway/daemon/gateway_agent.h"
 
-#include "addons/bus/gateway/directory.h"
+#include "addons/bus/gateway/gateway_directory.h"
 #include "core/pki/keys.h"
 #include "core/wire/frame.h"
 #include "lib/os/spawn.h"

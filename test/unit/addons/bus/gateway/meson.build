@@ -1,5 +1,5 @@
 unit_modules = [
-    'directory',
+    'gateway_directory',
     'gateway_error',
     'gateway_names',
 ]

@@ -1,7 +1,7 @@
 #ifndef KITH_TEST_GATEWAY_PLANS_H
 #define KITH_TEST_GATEWAY_PLANS_H
 /* Builds directories as a daemon would report them. */
-#include "addons/bus/gateway/directory.h"
+#include "addons/bus/gateway/gateway_directory.h"
 
 struct test_service {                   /* with one function or queue */
     const char *stack, *service, *name; /* without a stack, the function is cluster-wide */

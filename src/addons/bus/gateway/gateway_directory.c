@@ -1,4 +1,4 @@
-#include "addons/bus/gateway/directory.h"
+#include "addons/bus/gateway/gateway_directory.h"
 
 #include "core/auth/bearer.h"
 #include "core/wire/handlers.h"

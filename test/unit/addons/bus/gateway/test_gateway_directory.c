@@ -1,5 +1,5 @@
 /* Snapshots of what is declared, and the identity of callers. */
-#include "addons/bus/gateway/directory.h"
+#include "addons/bus/gateway/gateway_directory.h"
 
 #include "core/auth/bearer.h"
 #include "plans.h"
