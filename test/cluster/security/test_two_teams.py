@@ -18,10 +18,12 @@ sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "
 sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
 import commands  # noqa: E402
 import compose_keys  # noqa: E402
+import gateway_routes  # noqa: E402
 import images  # noqa: E402
 import pushed_images  # noqa: E402
 import service_keys  # noqa: E402
 from cluster import ROOT, Cluster, expect, expect_in, finish, story, wait  # noqa: E402
+from drivers.nats import server_program  # noqa: E402
 from networked import NetworkedCluster, inside  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 from teams import INGRESS, NAMES_OF_B, PEEK, QUICK, Teams  # noqa: E402
@@ -167,7 +169,7 @@ def other_compose_keys_are_harmless(teams):
 
 
 STEPS = [service_files_are_refused, compose_files_are_refused, other_keys_are_harmless, other_compose_keys_are_harmless,
-         containers_read_nothing, processes_read_nothing, *commands.STEPS, *pushed_images.STEPS]
+         containers_read_nothing, processes_read_nothing, *commands.STEPS, *pushed_images.STEPS, *gateway_routes.STEPS]
 
 
 def main():
@@ -181,6 +183,7 @@ def main():
     images.need("busybox")
     images.registry_program()  # the host's network namespace has no route to the package mirror
     with NetworkedCluster(1) as cluster:
+        server_program(cluster.directory)
         provide_haproxy(cluster.folder)
         cluster.start("--ingress", "%s:%d" % (cluster.address(1), INGRESS)).wait_alive(60)
         with inside(cluster.host(cluster.peers[0])), contextlib.closing(Teams(cluster)) as teams:
