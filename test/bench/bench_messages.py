@@ -8,7 +8,9 @@ import random
 import subprocess
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from bench_rows import Rows
 from bench_calls import calls, start
@@ -18,13 +20,14 @@ from drivers.nats import Nats, Refused, is_acknowledgement, server_program
 from fetch import fetched, for_services
 from foreign import Foreign
 
-PARTS = ("rate", "dead", "calls", "jobs", "stop", "cache")
+PARTS = ("rate", "topic", "dead", "calls", "jobs", "stop", "cache")
 MESSAGES, IN_FLIGHT, LETTERS = 640, 64, 5000
 TURNS = 18  # of so many messages, in each round
 PAYLOAD = b"x" * 200
 SHARE = 0.95
 DEAD_US = 500  # 2,000 a second
 STOP_MS = 100
+TOPIC_RATE, TOPIC_S, TICK_S = 10000, 3, 0.01  # a host's documented limit
 REPEAT_S = 0.02  # after which a message without an answer is sent again, with its id
 AFTER = 200  # acknowledgements by another server
 TLS = 'tls {{cert_file: "{0}", key_file: "{0}"}}\n'
@@ -154,6 +157,58 @@ def rate(rows: Rows, rounds: int, cluster: Cluster, ours: Nats) -> None:
     clear.kith_values = same.kith_values
 
 
+def offer(send: Callable[[int], object]) -> float:
+    """Calls `send` with the number of messages that are due, at TOPIC_RATE. Returns the rate that it has reached."""
+    began, sent, total = time.monotonic(), 0, TOPIC_RATE * TOPIC_S
+    while sent < total:
+        time.sleep(TICK_S)
+        due = min(int((time.monotonic() - began) * TOPIC_RATE), total) - sent
+        send(due)
+        sent += due
+    return total / (time.monotonic() - began)
+
+
+def lost_on_topic(source: Peer, target: Peer) -> tuple[float, int]:
+    """The rate offered to `kith publish` on one host, and how many messages `kith subscribe` on another did not print."""
+    kith, total, topic = source.cluster.program("kith"), TOPIC_RATE * TOPIC_S, "bench.%d" % time.monotonic_ns()
+    subscribe = [kith, "-a", target.socket, "subscribe", topic, "--count", str(total + 1), "--timeout", "%ds" % (TOPIC_S + 20)]
+    printed = Path(source.cluster.folder, topic)
+    with printed.open("wb") as out, subprocess.Popen(subscribe, stdout=out):
+        wait("the subscription", lambda: source.ask("publish", topic, "probe")["peers"], 15)
+        with subprocess.Popen([kith, "-a", source.socket, "publish", topic, "--lines"], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                              bufsize=0) as publisher:
+            assert publisher.stdin
+            pipe = publisher.stdin
+            offered = offer(lambda n: pipe.write((PAYLOAD + b"\n") * n))
+    return offered, total - printed.read_bytes().count(PAYLOAD)
+
+
+def lost_on_subject(cluster: Cluster, server: str) -> tuple[float, int]:
+    """The same for two clients of the bus."""
+    with connect(cluster, server) as publisher, connect(cluster, server, 5) as subscriber, ThreadPoolExecutor(1) as pool:
+        subscriber.subscribe("plain")
+        subscriber.flush()
+        offered, missing = pool.submit(offer, lambda n: publisher.publish("plain", PAYLOAD, times=n)), TOPIC_RATE * TOPIC_S
+        with contextlib.suppress(TimeoutError):
+            while missing:
+                subscriber.next()
+                missing -= 1
+        return offered.result(), missing
+
+
+def add_losses(rows: Rows, case: str, offered: float, lost: int) -> None:
+    rows.add(case, "200 B, 10,000 a second: time for each", "us", 1e6 / offered, must=1.01e6 / TOPIC_RATE)
+    rows.add(case, "200 B, 10,000 a second: lost", "n", lost, must=0)
+
+
+def topics(rows: Rows, rounds: int) -> None:
+    with Cluster(2) as cluster:
+        cluster.start()
+        cluster.wait_alive(60)
+        for _ in range(rounds):
+            add_losses(rows, "a topic, between two hosts", *lost_on_topic(*cluster.peers))
+
+
 def acknowledged(client: Nats, number: int) -> bool:
     """False: there was no answer in time, as while leaders change, or a refusal."""
     reply = "%s.%d" % (client.inbox, number)
@@ -222,7 +277,10 @@ def of_one_server(rows: Rows, rounds: int, parts: list[str]) -> None:
         cluster.wait_alive(60)
         if "cache" in parts:
             cache(rows, rounds, cluster)
-        with connect(cluster, start(cluster)[0]) as ours:
+        server = start(cluster)[0]
+        for _ in range(rounds if "topic" in parts else 0):
+            add_losses(rows, "a subject of the bus", *lost_on_subject(cluster, server))
+        with connect(cluster, server) as ours:
             if "rate" in parts:
                 rate(rows, rounds, cluster, ours)
             for _ in range(rounds if "dead" in parts else 0):
@@ -231,8 +289,10 @@ def of_one_server(rows: Rows, rounds: int, parts: list[str]) -> None:
 
 def messages(options: argparse.Namespace) -> Rows:
     rows, rounds = Rows(options.name), options.rounds or 5
-    if {"cache", "rate", "dead"} & set(options.rows):
+    if {"cache", "rate", "topic", "dead"} & set(options.rows):
         of_one_server(rows, rounds, options.rows)
+    if "topic" in options.rows:
+        topics(rows, rounds)
     if "calls" in options.rows:
         calls(rows, rounds)
     if "jobs" in options.rows:
