@@ -76,7 +76,7 @@ static const struct verb verbs[] = {
      "kith top -n 10", kith_top},
     {"plot", "SERVICE[/SLOT]|HOST METRIC", 2, 2, F(STACK) | F(SINCE),
      "draw a metric of a service or host over time",
-     "Service or slot: cpu, memory, restarts, checks, check_latency. Service: healthy, wanted.\n"
+     "Service or slot: cpu, memory, memory_held, restarts, checks, check_latency. Service: healthy, wanted.\n"
      "Host: cpu, memory, disk, disk_free, cpu_pressure, memory_pressure, io_pressure, net_in, net_out,\n"
      "gossip_in, gossip_out, lookups, commands.\n"
      "queue/NAME: waiting, taken, dead, bytes, in. stream/NAME: messages, dead, bytes, in. kith-nats:\n"

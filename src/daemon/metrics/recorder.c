@@ -4,11 +4,12 @@
 #include "daemon/metrics/anomaly_watch.h"
 #include "daemon/metrics/bus_sample.h"
 #include "daemon/metrics/demand_watch.h"
-#include "daemon/metrics/disk_trend.h"
 #include "daemon/metrics/firewall_watch.h"
 #include "daemon/metrics/history_answer.h"
 #include "daemon/metrics/host_metrics.h"
+#include "daemon/metrics/memory_watch.h"
 #include "daemon/metrics/needs.h"
+#include "daemon/metrics/trend.h"
 #include "daemon/metrics/usage.h"
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
@@ -34,8 +35,11 @@ struct recorder {
     size_t points_n;
     struct metric_usage *usages; /* like `points`, valid only while a step is recorded */
     uint32_t usages_n;
+    struct memory_outlook *outlooks; /* the same */
+    uint32_t outlooks_n;
     struct report *next_report; /* the next EVENT_MEASURE, with the latest values; may be NULL */
     struct disk_trend disk;
+    struct memory_watch memory;
     struct anomaly_watch anomalies;
     struct demand_watch demand;
     struct needs_watch needs;
@@ -86,6 +90,17 @@ static void add_usage(struct recorder *r, const struct effect_metrics *e, kith_t
     }
 }
 
+static void add_held_memory(struct recorder *r, const struct effect_metrics *e, struct arena *mem)
+{
+    r->outlooks = arena_array(mem, e->processes_n, sizeof *r->outlooks);
+    r->outlooks_n =
+        memory_watch_update(&r->memory, e, r->usage, history_file_content(r->config->file),
+                            r->step_end_s, r->outlooks, mem);
+    for (uint32_t i = 0; i < r->outlooks_n; i++)
+        add_point(r, r->outlooks[i].held_series, METRIC_UNIT_BYTES, r->outlooks[i].held_bytes,
+                  /* adds_up= */ false);
+}
+
 /* A host runs at most one message bus server. */
 static void add_bus(struct recorder *r, const struct effect_metrics *e, struct arena *mem)
 {
@@ -96,28 +111,29 @@ static void add_bus(struct recorder *r, const struct effect_metrics *e, struct a
     r->points_n += n;
 }
 
-static void add_duration(struct event_measure *m, struct metric_value *metrics, const char *series,
+static void add_duration(struct event_measure *m, struct metric_value *metrics, struct bytes series,
                          uint64_t value)
 {
     metrics[m->metrics_n++] =
-        (struct metric_value){.series = bytes_str(series), .value = value, .unit = METRIC_UNIT_MS};
+        (struct metric_value){.series = series, .value = value, .unit = METRIC_UNIT_MS};
 }
 
-/* Builds the next EVENT_MEASURE, for alerts: the points collected so far, the time until the disk is full and the
- * certificate expires, closed ports, anomalies, forecasts and resource needs. e->anomaly_series and e->recommend_series
- * are patterns of the series to watch for anomalies and to estimate needs for. */
+/* Builds the next EVENT_MEASURE, for alerts: the points collected so far, the time until the disk or an instance's
+ * memory is full and the certificate expires, closed ports, anomalies, forecasts and resource needs. e->anomaly_series
+ * and e->recommend_series are patterns of the series to watch for anomalies and to estimate needs for. */
 static void prepare_measure_event(struct recorder *r, const struct effect_metrics *e,
                                   size_t first_usage)
 {
     struct report *next = report_new(EVENT_MEASURE);
     struct event_measure *m = &next->event.measure;
-    struct metric_value *metrics = arena_array(
-        &next->mem,
-        r->points_n + 3 + DEMAND_WATCH_MAX + (e->anomaly_series_n > 0 ? ANOMALY_WATCH_MAX : 0) +
-            (e->recommend_series_n > 0 ? NEEDS_MAX : 0),
-        sizeof *metrics);
+    struct metric_value *metrics =
+        arena_array(&next->mem,
+                    r->points_n + 3 + r->outlooks_n + DEMAND_WATCH_MAX +
+                        (e->anomaly_series_n > 0 ? ANOMALY_WATCH_MAX : 0) +
+                        (e->recommend_series_n > 0 ? NEEDS_MAX : 0),
+                    sizeof *metrics);
     uint64_t full_in =
-        disk_trend_time_to_full(&r->disk, history_file_content(r->config->file), r->step_end_s);
+        trend_disk_time_to_full(&r->disk, history_file_content(r->config->file), r->step_end_s);
     int64_t ends_s = r->config->cert_expiry_s();
     int64_t left_us = (ends_s - (int64_t)r->step_end_s) * KITH_SEC;
     for (; m->metrics_n < r->points_n; m->metrics_n++) {
@@ -129,9 +145,13 @@ static void prepare_measure_event(struct recorder *r, const struct effect_metric
     for (uint32_t i = 0; i < e->processes_n; i++)
         metrics[first_usage + SERIES_PER_PROCESS * (size_t)i].starting = e->processes[i].starting;
     if (full_in != METRIC_NONE)
-        add_duration(m, metrics, "host/disk_full_in", full_in);
+        add_duration(m, metrics, bytes_str("host/disk_full_in"), full_in);
+    for (uint32_t i = 0; i < r->outlooks_n; i++)
+        add_duration(m, metrics, arena_bytes(&next->mem, r->outlooks[i].full_in_series),
+                     r->outlooks[i].full_in_us);
     if (ends_s > 0)
-        add_duration(m, metrics, "kith/certificate_left", left_us > 0 ? (uint64_t)left_us : 0);
+        add_duration(m, metrics, bytes_str("kith/certificate_left"),
+                     left_us > 0 ? (uint64_t)left_us : 0);
     m->metrics_n += firewall_watch_update(&r->firewall, e->inbound_ports, e->inbound_ports_n,
                                           metrics + m->metrics_n, &next->mem);
     m->metrics_n += anomaly_watch_update(&r->anomalies, history_file_content(r->config->file),
@@ -156,14 +176,16 @@ static void record_step(struct recorder *r, const struct effect_metrics *e)
     kith_time now_us = clock_now_us(),
               elapsed_us = r->last_step_us > 0 ? now_us - r->last_step_us : 0;
     struct arena mem = {0};
-    r->points = arena_array(&mem,
-                            HOST_METRICS_MAX + 1 + BUS_SERIES_MAX +
-                                SERIES_PER_PROCESS * (size_t)e->processes_n + e->metrics_n,
-                            sizeof *r->points);
+    r->points = arena_array(
+        &mem,
+        HOST_METRICS_MAX + 1 + BUS_SERIES_MAX +
+            (SERIES_PER_PROCESS + 1 /* held memory */) * (size_t)e->processes_n + e->metrics_n,
+        sizeof *r->points);
     r->points_n = host_metrics_sample(&r->host, now_us, r->points);
     add_lookups(r, elapsed_us);
     size_t first_usage = r->points_n;
     add_usage(r, e, elapsed_us, &mem);
+    add_held_memory(r, e, &mem);
     add_bus(r, e, &mem);
     prepare_measure_event(r, e, first_usage);
     for (uint32_t i = 0; i < e->metrics_n; i++)
@@ -282,6 +304,7 @@ static void run_actor(zsock_t *pipe, void *arg)
     usage_free(r.usage);
     anomaly_watch_deinit(&r.anomalies);
     firewall_watch_deinit(&r.firewall);
+    memory_watch_deinit(&r.memory);
     needs_watch_deinit(&r.needs);
     demand_watch_deinit(&r.demand);
     report_free(r.next_report);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #define OWNER_NONE    UINT32_MAX /* the process belongs to no instance */
@@ -17,6 +18,7 @@ struct proc_entry {
     uint32_t owner; /* index of an instance, OWNER_NONE, or OWNER_UNKNOWN until resolved */
     uint64_t ticks, child_ticks; /* CPU time of the process, and of its exited children */
     uint64_t memory_bytes;
+    uint64_t start_ticks; /* since the boot */
 };
 
 struct root { /* an instance's kith-run */
@@ -54,7 +56,7 @@ void usage_free(struct usage *u)
 static bool read_process(const struct usage *u, pid_t pid, struct proc_entry *ret)
 {
     char path[32], text[1024];
-    unsigned long long user, system, child_user, child_system, pages;
+    unsigned long long user, system, child_user, child_system, start, pages;
     int parent;
     snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -69,15 +71,16 @@ static bool read_process(const struct usage *u, pid_t pid, struct proc_entry *re
     if (rest == NULL ||
         sscanf(rest + 1,
                " %*c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu %llu %llu %*d "
-               "%*d %*d %*d %*u %*u %llu",
-               &parent, &user, &system, &child_user, &child_system, &pages) != 6)
+               "%*d %*d %*d %llu %*u %llu",
+               &parent, &user, &system, &child_user, &child_system, &start, &pages) != 7)
         return false;
     *ret = (struct proc_entry){.pid = pid,
                                .parent = parent,
                                .owner = OWNER_UNKNOWN,
                                .ticks = user + system,
                                .child_ticks = child_user + child_system,
-                               .memory_bytes = pages * u->page_bytes};
+                               .memory_bytes = pages * u->page_bytes,
+                               .start_ticks = start};
     return true;
 }
 
@@ -195,6 +198,16 @@ void usage_sample(struct usage *u, const struct metric_process *processes, size_
     }
     u->sampled = true;
     mem_free(ticks);
+}
+
+uint64_t usage_age_s(const struct usage *u, pid_t pid)
+{
+    const struct proc_entry *proc = find_by_pid(u->entries, u->entries_n, pid);
+    struct timespec now;
+    if (proc == NULL || clock_gettime(CLOCK_BOOTTIME, &now) != 0)
+        return 0;
+    uint64_t start_s = proc->start_ticks * u->tick_us / 1000000;
+    return (uint64_t)now.tv_sec > start_s ? (uint64_t)now.tv_sec - start_s : 0;
 }
 
 pid_t usage_next_process(const struct usage *u, uint32_t index, size_t *cursor)

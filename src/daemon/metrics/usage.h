@@ -27,4 +27,7 @@ void usage_sample(struct usage *u, const struct metric_process *processes, size_
  * *cursor 0. Returns 0 at the end. */
 pid_t usage_next_process(const struct usage *u, uint32_t index, size_t *cursor);
 
+/* Returns how long a process of the last sample has been running, or 0 if it was not found. */
+uint64_t usage_age_s(const struct usage *u, pid_t pid);
+
 #endif

@@ -65,6 +65,9 @@ static const struct {
     {"instance/*/*/latency_p99", METRIC_UNIT_MS},
     {"instance/*/*/cpu", METRIC_UNIT_PERCENT},
     {"instance/*/*/memory", METRIC_UNIT_BYTES},
+    {"instance/*/*/memory_limit", METRIC_UNIT_BYTES},
+    {"instance/*/*/memory_held", METRIC_UNIT_BYTES},
+    {"instance/*/*/memory_full_in", METRIC_UNIT_MS},
     {"service/*/missing", METRIC_UNIT_COUNT},
     {"service/*/healthy", METRIC_UNIT_COUNT},
     {"service/*/wanted", METRIC_UNIT_COUNT},
@@ -122,6 +125,7 @@ static const struct {
 
 /* The history does not record these series, so anomaly detection has no baseline for them. */
 static const char *const unrecorded_metrics[] = {"host/disk_full_in",
+                                                 "instance/*/*/memory_full_in",
                                                  "kith/unstored",
                                                  "kith/clock_off",
                                                  "kith/certificate_left",

@@ -42,11 +42,11 @@ void memory_group_deinit(struct memory_group *g)
     *g = (struct memory_group){0};
 }
 
-/* Returns the number after `key` at the start of a line; 0 if there is none, as for the limit "max". */
-static uint64_t read_number(const char *dir, const char *name, const char *key)
+/* Adds up the numbers that follow one of `keys` at the start of a line. `keys` ends with NULL. */
+static uint64_t sum_numbers(const char *dir, const char *name, const char *const *keys)
 {
     char path[PATH_MAX], line[128];
-    uint64_t number = 0;
+    uint64_t sum = 0;
 
     if (!dir || snprintf(path, sizeof(path), "%s/%s", dir, name) >= (int)sizeof(path))
         return 0;
@@ -55,13 +55,45 @@ static uint64_t read_number(const char *dir, const char *name, const char *key)
     if (!file)
         return 0;
     while (fgets(line, sizeof(line), file)) {
-        if (strncmp(line, key, strlen(key)) == 0) {
-            number = strtoull(line + strlen(key), /* end= */ NULL, 10);
-            break;
+        for (const char *const *key = keys; *key; key++) {
+            if (strncmp(line, *key, strlen(*key)) == 0)
+                sum += strtoull(line + strlen(*key), /* end= */ NULL, 10);
         }
     }
     fclose(file);
-    return number;
+    return sum;
+}
+
+/* Returns the number after `key`; 0 if there is none, as for the limit "max". */
+static uint64_t read_number(const char *dir, const char *name, const char *key)
+{
+    return sum_numbers(dir, name, (const char *const[]){key, NULL});
+}
+
+struct memory_group memory_group_find_limited(const char *root, pid_t pid, uint64_t limit_bytes)
+{
+    struct memory_group g = memory_group_find(root, pid);
+    uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE); /* the kernel rounds a limit down */
+
+    for (char *end = g.dir ? g.dir + strlen(g.dir) : NULL; end;
+         end = strrchr(g.dir + g.mount_len, '/')) {
+        *end = '\0';
+        if (read_number(g.dir, g.v2 ? "memory.max" : "memory.limit_in_bytes", "") / page_bytes ==
+            limit_bytes / page_bytes)
+            return g;
+    }
+    memory_group_deinit(&g);
+    return g;
+}
+
+uint64_t memory_group_measure_held(const struct memory_group *g)
+{
+    static const char *const v1_keys[] = {"total_rss ", "total_shmem ", "total_swap ", NULL};
+    static const char *const v2_keys[] = {
+        "anon ", "shmem ", "kernel_stack ", "pagetables ", "sock ", "slab_unreclaimable ", NULL};
+    uint64_t swapped = g->v2 ? read_number(g->dir, "memory.swap.current", "") : 0;
+
+    return swapped + sum_numbers(g->dir, "memory.stat", g->v2 ? v2_keys : v1_keys);
 }
 
 uint64_t memory_group_count_kills(const struct memory_group *g)

@@ -21,7 +21,13 @@ struct memory_level {
 };
 
 struct memory_group memory_group_find(const char *root, pid_t pid);
+/* The nearest group of the process, or above it, that has this limit. */
+struct memory_group memory_group_find_limited(const char *root, pid_t pid, uint64_t limit_bytes);
 void memory_group_deinit(struct memory_group *g);
+
+/* The bytes that the kernel cannot drop to stay below the limit: anonymous, shared and swapped memory, and with v2 the
+ * kernel's own. It includes the groups below. */
+uint64_t memory_group_measure_held(const struct memory_group *g);
 
 /* How many of its own processes the OOM killer has killed, whichever limit was reached. */
 uint64_t memory_group_count_kills(const struct memory_group *g);

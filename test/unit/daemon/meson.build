@@ -16,7 +16,7 @@ unit_modules = [
     'mesh/proxy_socket',
     'metrics/bus_sample',
     'metrics/demand_watch',
-    'metrics/disk_trend',
+    'metrics/trend',
     'metrics/history_answer',
     'metrics/history_file',
     'metrics/needs',

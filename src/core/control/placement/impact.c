@@ -9,7 +9,7 @@ struct reverse_edge { /* a reverse edge, from a dependency to its dependent */
     struct reverse_edge *next;
     struct impact_node *dependent;
     enum on_loss on_loss;
-    bool optional;
+    bool optional, start_only;
     const char *verb;
 };
 
@@ -53,14 +53,17 @@ static void add_reverse_edges(struct impact *graph, struct impact_node *dependen
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         struct edge_view e = edges_at(graph->catalog, dependent->service, spec, k);
+        enum edge_reliance reliance = edges_reliance(graph->catalog, &e);
 
-        if (!e.to || e.ignored || !service_must_keep_serving(graph->catalog, e.to))
+        if (!e.to || e.ignored || reliance == EDGE_RELIANCE_NONE ||
+            !service_must_keep_serving(graph->catalog, e.to))
             continue;
         struct impact_node *to = find_impact_node(graph, e.to);
         struct reverse_edge *edge = arena_alloc(mem, sizeof(*edge));
 
-        *edge =
-            (struct reverse_edge){to->dependents, dependent, e.on_loss, e.optional, edges_verb(&e)};
+        *edge = (struct reverse_edge){to->dependents,  dependent,
+                                      e.on_loss,       reliance == EDGE_RELIANCE_WEAK,
+                                      e.start != NULL, edges_verb(&e)};
         to->dependents = edge;
     }
 }
@@ -120,6 +123,8 @@ static enum impact_effect effect_of(const struct impact_node *dependency,
                                                  [ON_LOSS_RESTART] = IMPACT_EFFECT_RESTARTS,
                                                  [ON_LOSS_STOP] = IMPACT_EFFECT_STOPS};
 
+    if (edge->start_only && !is_unavailable(dependency))
+        return IMPACT_EFFECT_NONE;
     if (edge->optional || !is_unavailable(dependency))
         return IMPACT_EFFECT_DEGRADES;
     return edge->dependent->needs_cold_start || edge->dependent->service->is_job

@@ -4,9 +4,9 @@
  * Predicts which services stop or degrade when others are lost, by following dependency edges under the rules of
  * host/instance_deps.h. `kith impact`, `kith what-if` and `kith exposure` all use it.
  *
- * If a `needs` dependency is down, the dependent reacts as the edge specifies. If another dependency is down, or any
- * dependency is degraded, the dependent degrades. The most severe effect applies. Ignored edges and stopped services
- * are skipped. Costs O(n log n) in the edges once, and then O(services + edges) per query.
+ * If a `needs` dependency is down, the dependent reacts as the edge specifies. If another dependency is down, or one in
+ * `needs` or `wants` is degraded, the dependent degrades. The most severe effect applies. Ignored edges and stopped
+ * services are skipped. Costs O(n log n) in the edges once, and then O(services + edges) per query.
  */
 #include "core/control/placement/what_if.h"
 #include "core/wire/gen/graph.h"

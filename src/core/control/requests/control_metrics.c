@@ -1,6 +1,7 @@
 #include "core/control/requests/control_metrics.h"
 
 #include "core/control/alerts/alerts.h"
+#include "core/control/alerts/memory_series.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 #include "core/control/host/local_instance.h"
@@ -11,7 +12,7 @@
 
 #include <string.h>
 
-#define INSTANCE_SERIES     4 /* series that this file adds per instance */
+#define INSTANCE_SERIES     5 /* series that this file adds per instance */
 #define SERVICE_SERIES      3
 #define RESIZE_PATTERNS_MAX 64u     /* series patterns for vertical autoscaling */
 #define HUNDRED_PERCENT     100000u /* in thousandths of a percent */
@@ -97,6 +98,9 @@ static void collect_instance(struct collector *col, struct local_instance *i,
                since->checks ? since->check_time_us / since->checks : none, METRIC_UNIT_MS,
                /* additive= */ false);
     add_latency_slo(col, s, name, since->checks ? since->check_time_us / since->checks : none);
+    if (i->spec && i->spec->limits.memory_bytes)
+        add_metric(col, arena_printf(&col->mem, BYTES_FMT MEMORY_SERIES_LIMIT, BYTES_ARG(name)),
+                   i->spec->limits.memory_bytes, METRIC_UNIT_BYTES, /* additive= */ false);
     /* never for jobs */
     bool starting = !i->scheduled_run_ms && (!i->started_ok || since->ready_pid != i->pid);
 

@@ -193,7 +193,6 @@ void handle_get_health(struct control *c, struct turn *t, const struct incoming 
 {
     struct host_query query = host_query_begin(&c->pending_reads, in, forwarded);
     struct arena mem = {0};
-    struct report r = {.inputs = {&c->context, &c->endpoints, t, &mem}};
     struct get_health request;
     struct wire_error err;
 
@@ -201,6 +200,7 @@ void handle_get_health(struct control *c, struct turn *t, const struct incoming 
         host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
         return;
     }
+    struct report r = {.inputs = score_gather_inputs(&c->context, &c->endpoints, t, &mem)};
     const struct service *s = catalog_find(&c->context.catalog, request.subject);
     const struct member *m = members_find(c->context.catalog.members, request.subject);
     bool found = true;

@@ -1,10 +1,13 @@
 #include "core/control/requests/score.h"
 
+#include "core/control/alerts/alert_rows.h"
+#include "core/control/alerts/memory_series.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/endpoints/registration.h"
 #include "core/control/services/edges.h"
 #include "core/state/loads.h"
 #include "core/wire/text.h"
+#include "core/wire/wire_metric.h"
 
 #define FULL 100u
 
@@ -21,6 +24,21 @@ struct ratio { /* 0 of 0 earns full points */
 };
 
 static const struct ratio full_ratio = {1, 1}, zero_ratio = {0, 1};
+
+struct score_inputs score_gather_inputs(const struct context *c,
+                                        const struct endpoint_set *endpoints, const struct turn *t,
+                                        struct arena *mem)
+{
+    uint32_t n, leaks_n = 0;
+    struct alert *alerts = alert_rows_load(t->state, mem, &n);
+
+    for (uint32_t k = 0; k < n; k++) {
+        if (!alerts[k].row.resolved_ms &&
+            metric_matches(bytes_str("instance/*/*" MEMORY_SERIES_FULL_IN), alerts[k].row.series))
+            alerts[leaks_n++] = alerts[k];
+    }
+    return (struct score_inputs){c, endpoints, t, mem, alerts, leaks_n};
+}
 
 static void add_part(const struct score_inputs *inputs, struct score *s, const char *name,
                      uint32_t max_points, struct ratio ratio, const char *why)
@@ -81,6 +99,24 @@ static bool is_ready(const struct catalog *c, const struct instance *i)
            (i->succeeded && instance_is_placed(c, i) && instance_is_done(i));
 }
 
+/* Only its host has the forecast, but every host has the alert. */
+static bool is_leaking(const struct score_inputs *inputs, const struct instance *i)
+{
+    struct slot slot = instance_slot(i);
+    struct buf subject = {0};
+    bool found = false;
+
+    if (!inputs->leaks_n)
+        return false;
+    buf_printf(&subject, BYTES_FMT "/", BYTES_ARG(i->service->row.name));
+    slot_print(&subject, &slot);
+    for (uint32_t k = 0; k < inputs->leaks_n && !found; k++)
+        found = ulid_equal(&inputs->leaks[k].row.node, instance_node(i)) &&
+                bytes_equal(inputs->leaks[k].row.subject, buf_bytes(&subject));
+    buf_deinit(&subject);
+    return found;
+}
+
 /* Returns NULL if the instance is steady. */
 static const char *unsteady_reason(const struct score_inputs *inputs, const struct instance *i)
 {
@@ -95,6 +131,8 @@ static const char *unsteady_reason(const struct score_inputs *inputs, const stru
     else if (reported->exits && !i->done &&
              (recent || !instance_state_has_process(reported->state)))
         why = "exited recently";
+    else if (is_leaking(inputs, i))
+        why = "will reach its memory limit";
     arena_deinit(&mem);
     return why;
 }
@@ -108,7 +146,7 @@ static bool is_dependency_up(const struct catalog *c, const struct service *s)
                                                  : service_is_active(c, s));
 }
 
-/* `needs` and a required depends_on weigh twice as much as the others. An ignored edge counts as unavailable. */
+/* `needs` weigh twice as much as the others. An ignored edge counts as unavailable. */
 static void add_dependencies(const struct score_inputs *inputs, struct score *ret,
                              const struct service *s)
 {
@@ -119,9 +157,10 @@ static void add_dependencies(const struct score_inputs *inputs, struct score *re
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         struct edge_view e = edges_at(c, s, spec, k);
-        uint32_t weight = (e.start ? e.start->optional : e.optional) ? 1 : 2;
+        enum edge_reliance reliance = edges_reliance(c, &e);
+        uint32_t weight = reliance == EDGE_RELIANCE_STRONG ? 2 : 1;
 
-        if (e.start && e.start->optional && !e.to) /* such as a service of an inactive profile */
+        if (reliance == EDGE_RELIANCE_NONE)
             continue;
         ratio.total += weight;
         if (!e.ignored && is_dependency_up(c, e.to))
@@ -134,7 +173,7 @@ static void add_dependencies(const struct score_inputs *inputs, struct score *re
                                  : "which does not exist");
     }
     if (!why.len)
-        buf_str(&why, ratio.total ? "all of its dependencies are available" : "it has none");
+        buf_str(&why, edges_count(spec) ? "all of its dependencies are available" : "it has none");
     add_part(inputs, ret, "dependencies", SERVICE_DEPENDENCIES, ratio, buf_cstr(&why));
     buf_deinit(&why);
 }

@@ -8,6 +8,7 @@
 #include "core/control/common/context.h"
 #include "core/wire/gen/health.h"
 
+struct alert;
 struct endpoint_set;
 
 #define SCORE_PARTS_MAX 5
@@ -26,7 +27,14 @@ struct score_inputs {
     const struct endpoint_set *endpoints;
     const struct turn *turn;
     struct arena *mem; /* for the reason strings */
+    const struct alert
+        *leaks; /* the active alerts about instances that will reach their memory limit */
+    uint32_t leaks_n;
 };
+
+struct score_inputs score_gather_inputs(const struct context *c,
+                                        const struct endpoint_set *endpoints, const struct turn *t,
+                                        struct arena *mem);
 
 struct score score_instance(const struct score_inputs *inputs, const struct instance *i);
 struct score score_service(const struct score_inputs *inputs, const struct service *s);

@@ -1,5 +1,6 @@
 #include "core/control/services/edges.h"
 
+#include "core/control/catalog/service_status.h"
 #include "lib/graph/cycles.h"
 
 #define CYCLE_ENDS ((size_t)3) /* names printed at each end of a long cycle */
@@ -35,6 +36,18 @@ struct edge_view edges_at(const struct catalog *c, const struct service *from,
     e.on_loss = edges_loss_policy(spec, k);
     e.ignored = e.to && graph_edge_state(c->graph, &from->id, &e.to->id) == GRAPH_HELD;
     return e;
+}
+
+enum edge_reliance edges_reliance(const struct catalog *c, const struct edge_view *e)
+{
+    if (!e->start)
+        return e->optional ? EDGE_RELIANCE_WEAK : EDGE_RELIANCE_STRONG;
+    /* An optional one may be missing, such as a service of an inactive profile. */
+    bool should_serve =
+        e->to ? !e->to->row.skipped && service_must_keep_serving(c, e->to) : !e->start->optional;
+
+    return should_serve && e->start->condition != START_CONDITION_COMPLETED ? EDGE_RELIANCE_WEAK
+                                                                            : EDGE_RELIANCE_NONE;
 }
 
 const char *edges_verb(const struct edge_view *e)

@@ -354,6 +354,25 @@ static void v2_memory_is_read_from_the_tightest_ancestor(void **state)
     free(root);
 }
 
+static void held_memory_has_no_page_cache(void **state)
+{
+    (void)state;
+    char *root = rig_temp_dir();
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/proc/7/cgroup", "0::/instance/init.scope\n");
+    put(root, "/sys/fs/cgroup/instance/init.scope/memory.max", "max\n");
+    put(root, "/sys/fs/cgroup/instance/memory.max", "67108864\n");
+    put(root, "/sys/fs/cgroup/instance/memory.swap.current", "4\n");
+    put(root, "/sys/fs/cgroup/instance/memory.stat",
+        "anon 1000\nfile 90200\nshmem 200\nanon_thp 500\nslab_reclaimable 7000\nslab_unreclaimable 30\n");
+    struct memory_group g = memory_group_find_limited(root, 7, (64 << 20) + 1);
+    assert_int_equal(memory_group_measure_held(&g), 1234);
+    memory_group_deinit(&g);
+    assert_null(memory_group_find_limited(root, 7, 32 << 20).dir);
+    rig_remove(root);
+    free(root);
+}
+
 static void kills_of_the_host_are_found_beyond_the_first_page(void **state)
 {
     (void)state;
@@ -377,6 +396,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(v1_has_a_group_for_each_limit_below_the_daemons),
         cmocka_unit_test(v2_memory_is_read_from_the_tightest_ancestor),
+        cmocka_unit_test(held_memory_has_no_page_cache),
         cmocka_unit_test(kills_of_the_host_are_found_beyond_the_first_page),
         cmocka_unit_test(v2_has_one_group_for_all),
         cmocka_unit_test(a_runner_that_is_still_in_the_scopes_top_group_is_waited_for),
