@@ -14,13 +14,14 @@ from pathlib import Path
 
 from bench_rows import Rows
 from bench_calls import calls, start
+from bench_http_calls import http_calls
 from bench_jobs import jobs
 from cluster import ROOT, Cluster, Failed, Peer, wait
 from drivers.nats import Nats, Refused, is_acknowledgement, server_program
 from fetch import fetched, for_services
 from foreign import Foreign
 
-PARTS = ("rate", "topic", "dead", "calls", "jobs", "stop", "cache")
+PARTS = ("rate", "topic", "dead", "calls", "http", "jobs", "stop", "cache")
 MESSAGES, IN_FLIGHT, LETTERS = 640, 64, 5000
 TURNS = 18  # of so many messages, in each round
 PAYLOAD = b"x" * 200
@@ -295,6 +296,8 @@ def messages(options: argparse.Namespace) -> Rows:
         topics(rows, rounds)
     if "calls" in options.rows:
         calls(rows, rounds)
+    if "http" in options.rows:
+        http_calls(rows, rounds)
     if "jobs" in options.rows:
         jobs(rows, rounds)
     if "stop" in options.rows:
