@@ -70,6 +70,22 @@ class Client(NamedTuple):
         return self.request("GET", path)
 
 
+def escape_dollars(value: Any) -> Any:
+    """Compose interpolates values, but not keys such as $ref."""
+    if isinstance(value, dict):
+        return {key: escape_dollars(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [escape_dollars(item) for item in value]
+    return value.replace("$", "$$") if isinstance(value, str) else value
+
+
+def format_yaml(value: Any, indent: str = "") -> str:
+    """Mappings are blocks, because Kith limits the nesting of brackets."""
+    if not value or not isinstance(value, dict):
+        return json.dumps(value, ensure_ascii=False)
+    return "".join("\n%s%s: %s" % (indent, format_yaml(key), format_yaml(item, indent + " ")) for key, item in value.items())
+
+
 def await_bus(cluster: NetworkedCluster) -> None:
     """For hosts with --messages. Gives the servers a program that this machine has."""
     text = wait("the bus", lambda: cluster.running()[0].kith("service", "kith-nats", "--file"), 60)
@@ -107,7 +123,7 @@ class GatewayLab(NetworkedCluster):
     def write_project(self, stack: str, services: dict[str, Any], **top: Any) -> str:
         path = pathlib.Path(self.folder, stack, "compose.yaml")
         path.parent.mkdir(exist_ok=True)
-        path.write_text(json.dumps({"services": services, **top}).replace("$", "$$"))
+        path.write_text(format_yaml(escape_dollars({"services": services, **top})))
         return os.fspath(path)
 
     def deploy(self, stack: str, services: dict[str, Any], **top: Any) -> str:
