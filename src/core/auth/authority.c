@@ -1,6 +1,9 @@
 #include "core/auth/authority.h"
 
 #include "core/auth/rolebook.h"
+#include "core/wire/handlers.h"
+
+#include <string.h>
 
 /* Maximum number of rules that a role name such as app:NAME implies. */
 #define IDENTITY_RULES 3u
@@ -78,6 +81,18 @@ static size_t match_score_in_stack(const struct access_rule *rule,
     return rule->permission == ACCESS_PERMISSION_DENY && match_score(on, object) ? SIZE_MAX : 0;
 }
 
+/* Whether a rule's prefix ends inside the stack of a queue STACK:NAME. As with services, that grants nothing: the rule
+ * stream:a-* is not about the stack a-b. */
+static bool grants_across_stacks(const struct access_rule *rule, const struct access_object *object)
+{
+    size_t len = rule->object.name.len;
+
+    return object->kind == OBJECT_KIND_STREAM && rule->permission != ACCESS_PERMISSION_DENY &&
+           len && len < object->name.len &&
+           !memchr(rule->object.name.data, HANDLER_SEPARATOR, len) &&
+           memchr(object->name.data, HANDLER_SEPARATOR, object->name.len);
+}
+
 /* The best matching rule so far, within one role or across all policies. */
 struct rule_match {
     size_t score;
@@ -105,7 +120,8 @@ static void find_best_rule(struct rule_match *best, const struct authority_role 
         size_t score = stack ? match_score_in_stack(&rules[i], object, stack)
                              : match_score(&rules[i].object, object);
 
-        keep_best_match(best, (struct rule_match){score, rules[i], role});
+        if (!grants_across_stacks(&rules[i], object))
+            keep_best_match(best, (struct rule_match){score, rules[i], role});
     }
 }
 
