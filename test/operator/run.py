@@ -38,7 +38,7 @@ from play import Player, Setup  # noqa: E402
 from proxied import debian_haproxy  # noqa: E402
 from sequences import RELEASES, Coverage, Sequence  # noqa: E402
 from servers import CLOCK_LIBRARY, remove_cgroups  # noqa: E402
-from steps import builds, docker_moves  # noqa: E402
+from steps import builds, bus, docker_moves  # noqa: E402
 from steps.planted import CONTROLS  # noqa: E402
 from violations import Violation, known_as, known_faults  # noqa: E402
 
@@ -58,6 +58,7 @@ class Result:
 def play_inside(directory: Path) -> None:
     """The entry point in the new namespaces."""
     setup = Setup(**json.loads((directory / "setup.json").read_text()))
+    bus.provide_server(directory)
     player = Player(directory, setup, sequences.parse((directory / "sequence.steps").read_text()))
     player.play()
     result = Result(player.world.violations, player.executed, sum(ledger.total for ledger in player.world.ledgers.values()))
@@ -75,7 +76,7 @@ def find_release(version: str) -> str:
 def fetch_programs(sequence: Sequence, directory: Path) -> None:
     """For the steps that a sequence can do without. Each finds its programs in the directory, or is not applicable."""
     for fetch, steps in ((docker_moves.fetch_engine, ("import-docker", "interrupted-import", "export-docker", "partitioned-export")),
-                         (builds.fetch_builder, ("host-build",))):
+                         (builds.fetch_builder, ("host-build",)), (bus.fetch_server, ("bus-jobs",))):
         try:
             if any(map(sequence.has, steps)):
                 fetch(directory)

@@ -92,8 +92,8 @@ def stacks_that_share_keep_doing_so(cluster):
 def deploy(cluster, **services):
     """Returns the errors. Nothing has to run."""
     image = "oci:%s/image:idle" % cluster.folder
-    model = {"services": {name: {"image": image, "network_mode": "host", "deploy": {"replicas": 0}, "x-kith": {"ports": {"http": "auto"}, **keys}}
-                          for name, keys in services.items()}}
+    service = {"image": image, "network_mode": "host", "deploy": {"replicas": 0}}
+    model = {"services": {name: {**service, "x-kith": {"ports": {"http": "auto"}, **keys}} for name, keys in services.items()}}
     done = cluster.peers[0].kith("deploy", "-p", "api", "--detach", "--remove-orphans", "-f",
                                  written(cluster, "compose.yaml", json.dumps(model)), check=False)
     return done.stderr if done.returncode else ""
