@@ -143,7 +143,7 @@ class Applied(Database):
         run = {"image": self.references[version], "exec": ["docker-entrypoint.sh", "postgres", "-c", "config_file=/etc/plain.conf"]}
         service = {"service": self.name, "run": run, "env": self.environment(PGDATA=mount),
                    "files": {"/etc/plain.conf": "listen_addresses = '*'\njit = off\n"},
-                   "check": {"exec": ["pg_isready", "-h", "127.0.0.1", "-U", OWNER, "-d", "postgres"], "every": "1s"},
+                   "check": {"exec": ["pg_isready", "-h", "127.0.0.1", "-U", OWNER, "-d", "postgres"], "every": "1s", "timeout": "30s"},
                    "network": "private", "stop": {"signal": "INT"}, "mounts": [{"volume": self.volume, "at": mount}], **more}
         return self.failure_of("apply", self.site.service_file(service), "--wait", "--timeout", f"{PATIENCE_S}s", *flags)
 
