@@ -164,7 +164,7 @@ def jobs_outlast_their_release(lab: GatewayLab) -> None:
     expect("the queue", describe(lab, "shop:mail", "dead", "tries"), [1, 9])
     lab.kith_on_host("down", "shop", timeout=120)
     lab.kith_on_host("queue", "retry", "shop:mail")
-    expect("the kept job", describe(lab, "shop:mail", "waiting"), [1])
+    expect("the kept job", describe(lab, "shop:mail", "messages", "dead"), [1, 0])  # A last pull may have left it `taken`.
     lab.kith_on_host("down", "shop", "--volumes")
     expect_not_in("the queues", "shop:mail", lab.kith_on_host("queue"))
     expect_in("the queues", "shop:taken", lab.kith_on_host("queue"))
