@@ -81,16 +81,18 @@ static size_t match_score_in_stack(const struct access_rule *rule,
     return rule->permission == ACCESS_PERMISSION_DENY && match_score(on, object) ? SIZE_MAX : 0;
 }
 
-/* Whether a rule's prefix ends inside the stack of a queue STACK:NAME. As with services, that grants nothing: the rule
- * stream:a-* is not about the stack a-b. */
+/* Whether a rule's prefix ends inside the stack of a queue or function STACK:NAME. As with services, that grants
+ * nothing: the rule stream:a-* is not about the stack a-b. */
 static bool grants_across_stacks(const struct access_rule *rule, const struct access_object *object)
 {
-    size_t len = rule->object.name.len;
-
-    return object->kind == OBJECT_KIND_STREAM && rule->permission != ACCESS_PERMISSION_DENY &&
-           len && len < object->name.len &&
-           !memchr(rule->object.name.data, HANDLER_SEPARATOR, len) &&
-           memchr(object->name.data, HANDLER_SEPARATOR, object->name.len);
+    if ((object->kind != OBJECT_KIND_STREAM && object->kind != OBJECT_KIND_TOPIC) ||
+        rule->permission == ACCESS_PERMISSION_DENY || !rule->object.name.len)
+        return false;
+    for (size_t i = 0; i < object->name.len && !is_separator(object->name.data[i]); i++) {
+        if (object->name.data[i] == HANDLER_SEPARATOR)
+            return rule->object.name.len < i;
+    }
+    return false;
 }
 
 /* The best matching rule so far, within one role or across all policies. */

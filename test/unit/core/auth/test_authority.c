@@ -135,6 +135,18 @@ static void within_a_role_the_longest_rule_wins(void **state)
     assert_string_equal(most("service:shop/cart"), "see");
 }
 
+static void prefix_grants_no_queue_or_function_of_another_stack(void **state)
+{
+    (void)state;
+    give("a", false, "write topic:a-* write stream:a-* write topic:shop:* write topic:news.*");
+    assert_string_equal(most("topic:a-b:price"), "none");
+    assert_string_equal(most("stream:a-b:mail"), "none");
+    assert_string_equal(most("topic:a-b"), "write");
+    assert_string_equal(most("topic:a-b.user:1"), "write");
+    assert_string_equal(most("topic:shop:price"), "write");
+    assert_string_equal(most("topic:news.user:1"), "write");
+}
+
 static void roles_add_up_and_deny_wins(void **state)
 {
     struct authority_verdict why;
@@ -269,6 +281,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(permission_matrix_is_as_expected),
         cmocka_unit_test_teardown(within_a_role_the_longest_rule_wins, forget),
+        cmocka_unit_test_teardown(prefix_grants_no_queue_or_function_of_another_stack, forget),
         cmocka_unit_test_teardown(roles_add_up_and_deny_wins, forget),
         cmocka_unit_test_teardown(policies_are_one_role, forget),
         cmocka_unit_test_teardown(admin_means_that_nothing_is_denied, forget),
