@@ -12,14 +12,22 @@ static const struct service *find_existing(const struct catalog *c, const char *
 
 const struct service *gateway_find(const struct catalog *c)
 {
-    return find_existing(c, BUS_GATEWAY);
+    const struct service *s = find_existing(c, BUS_GATEWAY);
+    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
+
+    return spec && spec->argv_n && bytes_equal_str(spec->argv[0], "kith-bus") ? s : NULL;
+}
+
+static bool is_name_taken(const struct catalog *c)
+{
+    return find_existing(c, BUS_GATEWAY) && !gateway_find(c);
 }
 
 bool gateway_is_wanted(const struct catalog *c)
 {
     const struct service *s;
 
-    if (!c->gateway_users_n || !find_existing(c, BUS_SERVICE))
+    if (!c->gateway_users_n || !find_existing(c, BUS_SERVICE) || is_name_taken(c))
         return false;
     SERVICES_FOREACH(s, c)
     {
@@ -43,6 +51,8 @@ const char *gateway_host_problem(const struct catalog *c, const struct ulid *nod
 
     if (!bus)
         return gateway_bus_problem(c);
+    if (is_name_taken(c))
+        return "its functions and queues need the name " BUS_GATEWAY ", which another service has";
     INSTANCES_FOREACH (i, service_instances(gateway_find(c))) {
         if (ulid_equal(instance_node(i), node) && instance_is_healthy(c, i))
             return NULL;

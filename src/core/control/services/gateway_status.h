@@ -3,7 +3,8 @@
 /* Whether the HTTP gateway of the message bus, the service BUS_GATEWAY, should run, and whether it works. */
 #include "core/control/catalog/catalog.h"
 
-const struct service *gateway_find(const struct catalog *c); /* NULL if it does not exist */
+/* NULL if it does not exist, or if a service of the user's has its name. */
+const struct service *gateway_find(const struct catalog *c);
 /* Whether the bus exists, and some service has handlers or calls by HTTP. */
 bool gateway_is_wanted(const struct catalog *c);
 

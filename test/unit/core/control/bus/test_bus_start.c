@@ -74,6 +74,19 @@ static void test_existing_bus_service_is_left_unchanged(void **state)
     world_free(w);
 }
 
+static void test_own_service_with_the_name_of_the_gateway_is_kept(void **state)
+{
+    struct service_spec own = world_spec(BUS_GATEWAY, 1, NULL);
+
+    (void)state;
+    struct world *w = world_new(1);
+
+    world_apply(w, 0, &own, 1);
+    pass(w, 40);
+    assert_int_equal(world_healthy(w, 0, BUS_GATEWAY), 1);
+    world_free(w);
+}
+
 static uint32_t ports(struct world *w)
 {
     const struct catalog *c = &w->nodes[0].control->context.catalog;
@@ -214,6 +227,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bus_has_one_or_three_servers),
         cmocka_unit_test(test_existing_bus_service_is_left_unchanged),
+        cmocka_unit_test(test_own_service_with_the_name_of_the_gateway_is_kept),
         cmocka_unit_test(test_listeners_open_when_a_host_requests_them),
         cmocka_unit_test(test_lost_host_closes_no_listener),
         cmocka_unit_test(test_bus_waits_until_all_hosts_support_it),
