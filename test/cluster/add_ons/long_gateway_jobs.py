@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Queues, asynchronous calls and results by HTTP, and their bad inputs, with one server of the bus."""
+"""Queues, asynchronous calls and results by HTTP, and their bad inputs, with one server of the bus, which later grows."""
 import json
 import os
 import sys
@@ -152,6 +152,23 @@ def results_expire(lab: GatewayLab) -> None:
         bus.stream("STREAM.UPDATE.KITH-RESULTS", **config)
 
 
+def growing_the_bus_keeps_jobs_and_results(lab: GatewayLab) -> None:
+    """A waiting job and a stored result survive `kith messages grow`."""
+    web = lab.client("shop-web")
+    finished = submit(web, "/queue/mail", {"to": 1})
+    await_result(web, finished).json
+    lab.kith_on_host("stop", "shop-worker", "--wait")
+    waiting = submit(web, "/queue/mail", {"to": 2})
+    for peer in lab.peers[1:]:
+        peer.kill()
+        peer.start("--tag", "number=%d" % peer.number, "--messages")
+    lab.wait_alive(60)
+    lab.kith_on_host("messages", "grow", os.path.join(lab.folder, "copy"), timeout=300)
+    lab.kith_on_host("start", "shop-worker")
+    lab.wait_healthy(120, services=["shop-worker", "kith-gateway"])
+    expect("the results", [await_result(web, id_).json for id_ in (finished, waiting)], [{"to": 1}, {"to": 2}])
+
+
 def jobs_outlast_their_release(lab: GatewayLab) -> None:
     """A job that the current release rejects is a dead letter. `kith down` keeps jobs, unless --volumes is given."""
     web = lab.client("shop-web")
@@ -174,7 +191,7 @@ def main() -> int:
     with GatewayLab() as lab:
         return story(*on(lab, a_job_has_a_result_on_every_host, keys_delays_and_topics, failures_end_as_dead_letters,
                          bad_requests_get_their_own_status, queues_and_results_belong_to_their_stack, asynchronous_calls_end,
-                         results_expire, jobs_outlast_their_release))
+                         results_expire, growing_the_bus_keeps_jobs_and_results, jobs_outlast_their_release))
 
 
 if __name__ == "__main__":
