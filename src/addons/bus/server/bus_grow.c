@@ -340,8 +340,8 @@ static int check_no_mqtt(struct grow *g)
 /* Kith's helper services must be stopped meanwhile, or they would recreate the missing streams. */
 static int change_helpers(struct grow *g, enum command_kind kind)
 {
-    static const char *const names[] = {BUS_BRIDGE, BUS_HELPER, BUS_RULE_HELPER,
-                                        BUS_RULE_DO_HELPER, BUS_GATEWAY};
+    static const char *const names[] = {BUS_BRIDGE, BUS_HELPER, BUS_RULE_HELPER, BUS_RULE_DO_HELPER,
+                                        BUS_GATEWAY};
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < sizeof(names) / sizeof(*names); i++) {

@@ -26,7 +26,8 @@ static const struct stack_info *follow(struct staged *s, int *shown)
 
     stage_start(&s->stage);
     return deploy_wait(
-        &s->conn, &(struct deploy_watch){bytes_str("shop"), {{0}}, &web, 1, count_output, shown});
+        &s->conn,
+        &(struct deploy_watch){bytes_str("shop"), {{0}}, &web, 1, count_output, shown, NULL, NULL});
 }
 
 static void the_client_does_not_judge_exits(void **state)
