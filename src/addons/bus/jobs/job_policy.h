@@ -7,8 +7,8 @@
  * deploy or a host's death interrupted, so the consumer has no limit, and the failures are counted in the job's result
  * (result_record.h).
  *
- * An instance that has crashed looks like one that was stopped. So that a job which crashes its instances does not do so
- * forever, interruptions use up tries too once it has been delivered many times.
+ * An instance that has crashed looks like one that was stopped. So that a job which crashes its instances does not do
+ * so forever, interruptions use up tries too once it has been delivered many times.
  */
 #include "core/wire/gen/service.h"
 

@@ -2,8 +2,8 @@
 #define KITH_CONTROL_DEMAND_H
 /*
  * Collects the autoscaler's input: the load (service_load.h, queue_load.h) of services with `scale:`. Each host reports
- * its measurements whenever its metrics are sampled, and immediately after a large increase. Reports go to the service's
- * coordinator, the host that makes its scaling decisions, and to the host that would succeed the coordinator
+ * its measurements whenever its metrics are sampled, and immediately after a large increase. Reports go to the
+ * service's coordinator, the host that makes its scaling decisions, and to the host that would succeed the coordinator
  * (placement/coordinator.h), which can then take over with complete data.
  *
  * A report expires after DEMAND_TTL.
