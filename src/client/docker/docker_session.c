@@ -260,9 +260,10 @@ int docker_session_get_hold(struct docker_session *s, enum stack_hold *ret)
         WIRE_STACK_HELD, &status);
 
     if (held && held->other_host.len)
-        return kith_failed("the move of %s has begun on " BYTES_FMT
-                           ": run this command there, or `kith forget` that host if it is lost",
-                           s->stack, BYTES_ARG(held->other_host));
+        return kith_failed(
+            "the move of %s has begun on " BYTES_FMT
+            ": run this command there, or with `-a ssh://root@ADDRESS`. If that host is lost, `kith forget` it",
+            s->stack, BYTES_ARG(held->other_host));
     *ret = held ? held->hold : STACK_HOLD_NONE;
     return status;
 }

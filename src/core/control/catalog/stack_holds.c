@@ -92,9 +92,11 @@ const char *stack_holds_wait_reason(const struct state *state, const struct serv
     bool is_scheduled = spec->job.kind != JOB_KIND_NONE && spec->job.kind != JOB_KIND_ONCE;
 
     if (hold == STACK_HOLD_IMPORTING || (hold == STACK_HOLD_VERIFYING && is_scheduled))
-        return "waits for `kith import docker`. If that has ended, repeat it, or run `kith import cancel`";
-    if (hold == STACK_HOLD_EXPORTING || hold == STACK_HOLD_EXPORTED)
-        return "waits for `kith export docker`. If that has ended, repeat it, or run `kith export cancel`";
+        return "waits for `kith import docker`. If that has ended, repeat it, or run `kith import cancel STACK`";
+    if (hold == STACK_HOLD_EXPORTING)
+        return "waits for `kith export docker`. If that has ended, repeat it, or run `kith export cancel STACK`";
+    if (hold == STACK_HOLD_EXPORTED)
+        return "waits for `kith export docker`, and Docker may be serving already. If that has ended, repeat it";
     return NULL;
 }
 
