@@ -10,8 +10,8 @@ import tempfile
 
 KITH = sys.argv[1]
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-INTERNAL = {"earn serve", "functions serve", "messages bridge", "messages pass", "messages watch", "queue serve", "remote", "rule do",
-            "rule serve"}
+INTERNAL = {"earn serve", "functions serve", "gateway serve", "messages bridge", "messages pass", "messages watch", "queue serve",
+            "remote", "rule do", "rule serve"}
 FAILURES = []
 
 

@@ -32,7 +32,9 @@ static const struct exception {
     {OUTLASTS_FAILURE, "data.copies data.every data.max_loss data.failover data.lease data.failover_wait data.snapshots "
      "data.together", "added protection is kept, and the move into the pool restarts the service"},
     {NEVER_LIVE, "resources resources.memory resources.devices place.require", "the hosts lack what it asks for"},
-    {NEVER_LIVE, "run.function", "the cluster has no message bus"},
+    {NEVER_LIVE, "run.function functions.port functions.path functions.concurrency functions.export queues queues.path "
+     "queues.version queues.about queues.input queues.output queues.input_type queues.output_type queues.concurrency "
+     "queues.export queues.deadline queues.tries queues.backoff queues.topics", "the cluster has no message bus"},
     {NEVER_LIVE, "job.when", "its single run never ends here, and leaves no schedule to keep"},
 };
 
