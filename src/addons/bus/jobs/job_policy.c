@@ -3,7 +3,7 @@
 #include "core/wire/handlers.h"
 
 #define RETURN_DELAY_MS   1000 /* keeps a job that no instance takes from circling */
-#define FIRST_BACKOFF_MS  1000
+#define FIRST_BACKOFF_MS  1000u
 #define BACKOFF_DOUBLINGS 6
 #define FREE_DELIVERIES   10
 

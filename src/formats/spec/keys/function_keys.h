@@ -23,8 +23,8 @@ void functions_read(struct schema_context *c, const struct schema_key *key,
                     const struct yaml_node *node, void *field);
 void queues_read(struct schema_context *c, const struct schema_key *key,
                  const struct yaml_node *node, void *field);
-/* Call after all keys are read. Resolves the ports of paths. Validates `run.function`, wraps its program in `kith-bus functions serve`, and adds
- * the files and the dependency for reaching the message bus. */
+/* Call after all keys are read. Resolves the ports of paths. Validates `run.function`, wraps its program in `kith-bus
+ * functions serve`, and adds the files and the dependency for reaching the message bus. */
 void functions_finalize(struct schema_context *c, struct service_spec *spec,
                         const struct yaml_node *document);
 

@@ -49,7 +49,7 @@ struct endpoint { /* Valid until the next directory, and as long as it has reque
     bool is_ready; /* Once false, it gets no more requests. */
     unsigned concurrency, running_n, waiting_n;
     size_t waiting_bytes;
-    TAILQ_HEAD(, invocation) waiting;
+    TAILQ_HEAD(invocation_queue, invocation) waiting;
     struct endpoint *next;
 };
 

@@ -44,7 +44,7 @@ struct request {
 
 struct gateway_http {
     struct MHD_Daemon *daemon;
-    LIST_HEAD(, request) requests;
+    LIST_HEAD(request_list, request) requests;
     bool has_work;
     kith_time due_us;
 };

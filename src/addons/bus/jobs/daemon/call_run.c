@@ -21,7 +21,7 @@ struct running_call {
     LIST_ENTRY(running_call) link;
 };
 
-static LIST_HEAD(, running_call) running = LIST_HEAD_INITIALIZER(running);
+static LIST_HEAD(running_call_list, running_call) running = LIST_HEAD_INITIALIZER(running);
 
 static void end_call(struct gateway *g, struct running_call *c, int64_t delay_ms)
 {

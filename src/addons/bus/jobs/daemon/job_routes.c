@@ -120,7 +120,7 @@ static enum gateway_error end_route(struct acceptance *a, enum gateway_error err
 enum gateway_error job_routes_post_queue(struct gateway *g, struct http_exchange *x,
                                          struct bytes name, struct buf *why)
 {
-    struct resolved_name queue;
+    struct resolved_name queue = {0};
     struct acceptance *a;
     enum gateway_error error = read_request(&a, x, why);
 

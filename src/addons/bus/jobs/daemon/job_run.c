@@ -59,10 +59,11 @@ static void on_result_stored(struct gateway *g, void *user, enum result_outcome 
 /* Takes note of earlier attempts after a read. Returns false if that has ended the job. */
 static bool resume_from_result(struct gateway *g, struct job *j, enum result_outcome outcome)
 {
-    const struct result_record *r = outcome == RESULT_OK ? &j->held.result.record : NULL;
-    bool is_current = r && r->job_seq == j->held.delivery.seq;
+    const struct result_record *r = &j->held.result.record;
+    bool is_read = outcome == RESULT_OK;
+    bool is_current = is_read && r->job_seq == j->held.delivery.seq;
     bool has_ended =
-        r && (r->status == RESULT_DONE || (is_current && r->status != RESULT_UNFINISHED));
+        is_read && (r->status == RESULT_DONE || (is_current && r->status != RESULT_UNFINISHED));
 
     if (outcome == RESULT_UNAVAILABLE || has_ended) {
         end_job(g, j, has_ended ? HELD_JOB_DONE : HELD_JOB_PAUSE_MS);
