@@ -27,8 +27,8 @@ KINDS = {
     "see": "`see` on that service, unless the present version names it there already",
     "ingress": "`run` on the service that [has the name](#names-and-ports)",
     "port": "`run` on the services that [have the port](#names-and-ports), and " + HOST
-            + " to add one of Kith's ports: 5480 to 5490, TCP 296 and 297, UDP 5491, and those of the [ingress](../guides/deploy/ingress.md)"
-            + " unless its `hosts` is `none`",
+            + " to add one of Kith's ports: 5480 to 5490, TCP 296 and 297, UDP 5491, and those of the"
+            + " [ingress](../guides/deploy/ingress.md) unless its `hosts` is `none`",
     "stack": "`run` on that stack",
     "volume": "`run` on [its owner](../concepts/stacks.md#permissions)",
     "network": "`run` on [its owners](../concepts/stacks.md#permissions)",

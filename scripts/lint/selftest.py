@@ -391,7 +391,7 @@ def command_that_ignores_errors(root):
 def table_of_permissions_not_current(_root):
     page, proto = layers.read(layers.ROOT, permissions.PAGE), os.path.join(layers.ROOT, "proto")
     assert permissions.check(page, proto) == []
-    assert len(permissions.check(page.replace("| `priority` |", "| `count` |"), proto)) == 1
+    assert len(permissions.check(page.replace("`priority` |", "`count` |"), proto)) == 1
 
 
 @case

@@ -3,6 +3,7 @@ import json
 import shutil
 import subprocess
 from pathlib import Path
+from typing import Any
 
 from cluster import ROOT, Skipped
 from convergence import demand, persists
@@ -64,9 +65,10 @@ def bus_jobs(world: World, fault: str) -> None:
     settle(world, "bus-jobs")
     world.kith("messages on")
     number = {"input": {"type": "integer"}}
-    deploy_tenant(world, STACK, HANDLERS, expose=[8000], **{"x-kith": {
+    keys: dict[str, Any] = {"x-kith": {
         "functions": {"double": {"path": "/call", "pure": True, **number}}, "scale": {"min": 2, "max": 3, "by": "queue"},
-        "queues": {"later": {"path": "/job", "concurrency": 1, **number}}}})
+        "queues": {"later": {"path": "/job", "concurrency": 1, **number}}}}
+    deploy_tenant(world, STACK, HANDLERS, expose=[8000], **keys)
     called = send(world, [("/call/double", 21)])
     demand(world, "no-effect", "call", f"it returns {called}" * (called != [42]))
     accepted = send(world, [("/queue/later", n + 1) for n in range(JOBS)])
