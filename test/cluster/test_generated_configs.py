@@ -39,7 +39,7 @@ count every_host ports needs wants on_loss check startup liveness resources stra
 meta user folder data data_wait_ms min_up_ms rollback_ms limits sla on_exit before_start before_stop require prefer over apart
 follow_traffic
 affinity artifact priority files abroad scale job stack depends_on sealed own_user order parallelism foreign_needs backup copies logs
-disposable_files
+disposable_files handlers
 """.split())
 # Fields that no file sets here. The peer or the runner fills them in or resolves them first, or they are checked names and numbers.
 EXEMPT = set("""
