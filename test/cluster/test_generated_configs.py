@@ -44,7 +44,7 @@ disposable_files handlers
 # Fields that no file sets here. The peer or the runner fills them in or resolves them first, or they are checked names and numbers.
 EXEMPT = set("""
 container.digest container.listens container.port container.inside container.in_stack container.attached container.groups
-network.service network.confined
+network.service network.confined bus.original
 container.architectures container.login container.hardened_default
 mesh.aborts_by_default mesh.route_secrets mesh.key mesh.nonce mesh.value
 mesh.author mesh.certificate mesh.more_names mesh.name_claim mesh.path_claim mesh.tag_only network.claimed_ms
@@ -118,7 +118,7 @@ class Writer(random.Random):
         keys.update(self.some(0.15, allow=lambda: self.sample(KEYWORDS, self.randint(1, 3)), shed_load=lambda: True,
                               balance=lambda: self.choice(["hash", "weighted", {"header": token()}, {"cookie": token()}]),
                               sticky=lambda: {"cookie": token(), "secure": True, "same_site": "none", "max_age": "1s"},
-                              client_close=lambda: self.choice(["abort", "finish"]),
+                              client_close=lambda: self.choice(["abort", "finish"]), duplex=lambda: True,
                               answer_timeout=lambda: self.choice(["1ms", "24h", "24h", "25h"])))
         if self.random() < 0.1:
             keys.update(traffic={self.canary_tag(): self.choice(["0.0001 %", "100 %"])}, promote="1s", require_tls=True)
@@ -156,7 +156,8 @@ class Writer(random.Random):
         word = lambda most: self.awkward(most, PIECES if self.random() < 0.1 else list("%#'${},;()[]:=a\u00e9\u00a0\u2003"))  # noqa: E731
         subject = lambda: "a" + word(100) + self.choice(["", ".*", ".>"])  # noqa: E731
         lists = self.some(0.6, publish=lambda: self.several(subject, 16), subscribe=lambda: self.several(subject, 16))
-        return {"messages": {**lists, **self.some(0.1, streams=lambda: self.several(lambda: "S" + word(60), 16))},
+        others = self.some(0.1, streams=lambda: self.several(lambda: "S" + word(60), 16), shared=lambda: True, http=lambda: True)
+        return {"messages": {**lists, **others},
                 **self.some(0.2, functions=lambda: {"f." + word(100): {}})}
 
     def network(self):
