@@ -55,7 +55,8 @@ def versions_agree(tree):
 def debian_13_tests_use_every_dependency():
     """The selection in test/debian13.txt names each package that Kith depends on or recommends."""
     fields = ",".join(run("dpkg-deb", "--show", "--showformat=${Depends},${Recommends}", path) for path in built_packages().values())
-    needed = {entry.split()[0] for entry in fields.split(",") if entry} - set(built_packages()) - {"dbus"}  # for the soak `machines`
+    needed = {entry.split()[0] for entry in fields.split(",") if entry} - set(built_packages())
+    needed -= {"dbus", "netavark"}  # the soak `machines` and stacks/long_server_builds.py start Debian 13 hosts of their own
     expect("packages without a test", needed - {name for row in testplan.rows("test/debian13.txt") for name in row[1:]}, set())
 
 
