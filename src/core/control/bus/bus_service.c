@@ -77,11 +77,11 @@ static const struct bytes prepare_single[] = STORE_ARGV("prepare", SINGLE_DIR),
                           prepare_clustered[] = STORE_ARGV("prepare", CLUSTERED_DIR),
                           keep_single[] = STORE_ARGV("keep", SINGLE_DIR),
                           keep_clustered[] = STORE_ARGV("keep", CLUSTERED_DIR);
-#define INSTALL_ARGV(servers, folder)                                                              \
+#define INSTALL_ARGV(servers, directory)                                                           \
     {                                                                                              \
         TEXT("sh"), TEXT("-c"), TEXT(BUS_INSTALL_SCRIPT), TEXT("sh"), TEXT("${data}"),             \
             TEXT(servers), TEXT("sh"), TEXT(BUS_STORE_FILE), TEXT("prepare"),                      \
-            TEXT("${data}/" folder)                                                                \
+            TEXT("${data}/" directory)                                                             \
     }
 static const struct bytes install_single[] = INSTALL_ARGV("1", SINGLE_DIR),
                           install_clustered[] = INSTALL_ARGV("3", CLUSTERED_DIR);
