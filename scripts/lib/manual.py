@@ -10,6 +10,13 @@ PROMPT = re.compile(r"(\w*)\$ (.*)", re.S)
 # A block that starts with one of these has commands. Any other is a file, or a part of one.
 PROGRAM = re.compile(r"(\w*\$|kithd?|kith-ssh|sudo|apt|cat|cd|curl|dig|export|ls|pwgen|restic|rm|rsync|ssh|tar|"
                      r"\{ \w+|(scripts|deploy)/\S+)(\s|$)")
+VARYING = re.compile("|".join([
+    r"\b[0-9A-HJKMNP-TV-Z]{26}\b",  # an ID
+    r"\b(?=[a-f]*\d)[0-9a-f]{6,}\b|\b[a-f]{12,}\b",  # a digest
+    r"\b\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?::[\d.]+)?Z?)?|\b\d\d:\d\d:[\d.]+",  # a time
+    r"\b(?:[\d.]+ ?(?:ms|s|min|m|h|d))+\b",  # a duration
+    r"\b[\d.]+ ?(?:[KMGT]iB|B)\b",  # a size
+    r"(?<=\bon )[a-f]\b"]))  # the host that the scheduler has chosen
 
 
 @dataclasses.dataclass
@@ -55,15 +62,21 @@ def commands(text: str) -> list[Command]:
     return found
 
 
-def table_differences(shown: list[str], printed: str, varying: tuple[str, ...] = ()) -> list[str]:
-    """The rows that a page shows and the output lacks. Columns in `varying` may have any value."""
-    def cells(line: str) -> list[str]:
-        return re.split(r" {2,}", line.strip())
+def mask_cells(lines: list[str], varying: tuple[str, ...]) -> list[list[str]]:
+    """The cells of each line, with * for what differs between runs. A line of text is one cell."""
+    titles: list[str] = []
+    masked = []
+    for line in lines:
+        cells = re.split(r" {2,}", line.strip())
+        if len(cells) > 1 and all(cell.isupper() for cell in cells):
+            titles = cells
+        elif len(cells) == len(titles):
+            cells = ["*" if title in varying else cell for title, cell in zip(titles, cells, strict=True)]
+        masked.append([VARYING.sub("*", cell) for cell in cells])
+    return masked
 
-    def fixed(line: str) -> list[str]:
-        return ["*" if title in varying else cell for title, cell in zip(cells(shown[0]), cells(line), strict=False)]
 
-    lines = printed.splitlines()
-    if cells(shown[0]) not in map(cells, lines):
-        return shown[:1]
-    return [row for row in shown[1:] if fixed(row) not in map(fixed, lines)]
+def output_differences(shown: list[str], printed: str, varying: tuple[str, ...] = ()) -> list[str]:
+    """The lines that a page shows and the output lacks. Columns in `varying` may have any value, and `...` marks an omission."""
+    found = [["..."], *mask_cells(printed.splitlines(), varying)]
+    return [line for line, cells in zip(shown, mask_cells(shown, varying), strict=True) if cells not in found]

@@ -66,7 +66,7 @@ class Page:
             output = terminal.do(text, stdin, status)
             if shows not in output:
                 raise Failed("`%s` has not printed %r:\n%s" % (text, shows, output))
-            if command.output and (missing := manual.table_differences(command.output, output, varying)):
+            if command.output and (missing := manual.output_differences(command.output, output, varying)):
                 raise Failed("`%s` has not printed %r:\n%s" % (text, missing, output))
             return [output]
 
