@@ -1,5 +1,4 @@
-/* Volumes, bind mounts, tmpfs, secrets and configs. The table "Volumes" of docs/getting-started/from-compose.md
- * states the rules. */
+/* Volumes, bind mounts, tmpfs, secrets and configs. The first table of docs/reference/volumes.md states the rules. */
 #include "formats/compose/translation.h"
 
 #include "core/wire/mount_traits.h"

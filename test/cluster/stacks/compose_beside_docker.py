@@ -37,7 +37,7 @@ HOST_PORTS = (80, 5432, 6379, 8000, 8080, 15432)
 UDP_PORTS = (7000, 7001, 7002)
 OTHER_NAMES = ("queue.internal", "box", "mq", "absent")
 
-# Differences by design: the pattern of the keys, and the reason. docs/getting-started/from-compose.md has the same list.
+# Differences by design: the pattern of the keys, and the reason. docs/reference/compose.md has the same list.
 BY_DESIGN = {
     "*: * env KITH_INSTANCE": "it marks the processes of an instance",
     "*: * env container": "init systems look for it, and Podman sets it too",
