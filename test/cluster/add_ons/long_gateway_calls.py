@@ -133,11 +133,24 @@ def the_command_line_calls_handlers(lab: GatewayLab) -> None:
     lab.client("shop-web").post("/call/text.cat", [1]).expect_error(403, "forbidden", "messages.publish")
 
 
+def a_call_survives_a_reload_of_the_bus(lab: GatewayLab) -> None:
+    """A handler's result arrives, although a new user of the bus is deployed during the call."""
+    def count_reloads() -> int:
+        return str(lab.peers[0].kith("logs", "kith-nats")).count("Reloaded server configuration")
+    lab.take_seen("shop-api")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        before, call = count_reloads(), pool.submit(lab.client("shop-web").post, "/call/work", {"sleep": 10, "result": {"a": 1}})
+        wait("the call", lambda: lab.take_seen("shop-api"), 10)
+        lab.apply("{service: blog, count: 0, run: {exec: [sleep, '1']}, messages: {publish: [blog.posted]}}")
+        wait("the reload", lambda: count_reloads() > before, 30)
+        expect("whether the call had ended, and its result", (call.done(), call.result().json), (False, {"a": 1}))
+
+
 def main() -> int:
     with GatewayLab() as lab:
         return story(*on(lab, a_container_calls_a_handler_on_another_host, payloads_are_checked, bad_requests_get_their_own_status,
                          only_safe_calls_are_repeated, a_handler_that_hangs_blocks_no_other, a_workflow_chains_calls,
-                         names_belong_to_their_stack, the_command_line_calls_handlers))
+                         names_belong_to_their_stack, the_command_line_calls_handlers, a_call_survives_a_reload_of_the_bus))
 
 
 if __name__ == "__main__":

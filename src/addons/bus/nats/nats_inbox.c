@@ -24,22 +24,21 @@ static void compute_seal(char ret[SEAL_SIZE], const struct nats_inbox *in, uint6
     uint8_t text[sizeof(token) + FUNCTION_MAX], hash[crypto_shorthash_BYTES];
 
     memcpy(text, &token, sizeof(token));
-    memcpy(text + sizeof(token), function.data, function.len);
+    if (function.len)
+        memcpy(text + sizeof(token), function.data, function.len);
     crypto_shorthash(hash, text, sizeof(token) + function.len, in->key);
     sodium_bin2hex(ret, SEAL_SIZE, hash, sizeof(hash));
 }
 
 struct bytes nats_inbox_reply(struct nats_inbox *in, uint64_t token, struct bytes function)
 {
-    int len =
-        snprintf(in->reply, sizeof(in->reply), "%s.%llu", in->name, (unsigned long long)token);
     char sealed[SEAL_SIZE];
 
-    if (function.len && function.len <= FUNCTION_MAX) { /* No service's function name is longer. */
-        compute_seal(sealed, in, token, function);
-        snprintf(in->reply + len, sizeof(in->reply) - (size_t)len, ".%s." BYTES_FMT, sealed,
-                 BYTES_ARG(function));
-    }
+    if (!function.len || function.len > FUNCTION_MAX) /* No service's function name is longer. */
+        function = bytes_str("");
+    compute_seal(sealed, in, token, function);
+    snprintf(in->reply, sizeof(in->reply), "%s.%llu.%s%s" BYTES_FMT, in->name,
+             (unsigned long long)token, sealed, function.len ? "." : "", BYTES_ARG(function));
     return bytes_str(in->reply);
 }
 
@@ -53,14 +52,14 @@ bool nats_inbox_parse_token(const struct nats_inbox *in, struct bytes subject, u
     const uint8_t *number = subject.data + from, *end = subject.data + subject.len;
     const uint8_t *dot = memchr(number, '.', (size_t)(end - number));
 
-    if (!nats_number_read(ret, bytes_of(number, (size_t)((dot ? dot : end) - number))))
+    if (!dot || !nats_number_read(ret, bytes_of(number, (size_t)(dot - number))))
         return false;
-    if (!dot)
-        return true;
     size_t rest = (size_t)(end - dot - 1);
 
-    if (rest <= SEAL_SIZE || rest > SEAL_SIZE + FUNCTION_MAX)
+    if (rest < SEAL_SIZE - 1 || rest == SEAL_SIZE || rest > SEAL_SIZE + FUNCTION_MAX)
         return false;
-    compute_seal(sealed, in, *ret, bytes_of(dot + 1 + SEAL_SIZE, rest - SEAL_SIZE));
+    compute_seal(sealed, in, *ret,
+                 rest > SEAL_SIZE ? bytes_of(dot + 1 + SEAL_SIZE, rest - SEAL_SIZE)
+                                  : (struct bytes){0});
     return sodium_memcmp(sealed, dot + 1, SEAL_SIZE - 1) == 0;
 }

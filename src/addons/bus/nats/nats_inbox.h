@@ -1,12 +1,12 @@
 #ifndef KITH_BUS_NATS_INBOX_H
 #define KITH_BUS_NATS_INBOX_H
 /*
- * The reply subjects of one connection: _INBOX.USER.RANDOM.TOKEN.
+ * The reply subjects of one connection: _INBOX.USER.RANDOM.TOKEN.SEAL.
  *
  * A server lets a service reply to the requests that it received, but drops those permissions whenever it reloads its
  * accounts. So the reply to a call goes to _INBOX.USER.RANDOM.TOKEN.SEAL.FUNCTION, where the function's workers may
- * always publish (BUS_REPLY). The seal, a keyed hash of token and function, keeps a worker from replying to other
- * requests in that way.
+ * always publish (BUS_REPLY). They may also publish anywhere in the inbox of a service or token that can call them. The
+ * seal, a keyed hash of token and function, keeps a worker that has seen one subject from replying to other requests.
  */
 #include "lib/base/bytes.h"
 

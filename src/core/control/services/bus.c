@@ -115,8 +115,9 @@ static void add_mqtt(struct subject_list *l, const struct bus_spec *bus)
     add_subject(l, "", bytes_str("$MQTT.sub.>"), "");
 }
 
+/* `inboxes` is from print_caller_inboxes(). */
 static void print_permissions(struct buf *out, const struct service_spec *spec, bool mqtt,
-                              bool versions)
+                              bool versions, struct bytes inboxes)
 {
     const struct bus_spec *bus = &spec->bus;
     struct subject_list l = {out, false};
@@ -132,6 +133,7 @@ static void print_permissions(struct buf *out, const struct service_spec *spec, 
         add_subject(&l, "", bytes_str(BUS_ALIVE ">"), "");
     for (uint32_t k = 0; k < spec->functions_n; k++)
         add_subject(&l, BUS_REPLY, spec->functions[k].name, "");
+    buf_append(out, inboxes.data, inboxes.len);
     if (bus->streams_n)
         add_subject(&l, "", bytes_str("$JS.API.INFO"), "");
     if (bytes_equal_str(spec->name, BUS_SERVICE)) /* for queue metrics: bus_series.h */
@@ -262,19 +264,19 @@ static bool is_mqtt_enabled(const struct catalog *c)
 }
 
 static void print_service(struct buf *out, const struct key32 *bus, const struct service_spec *spec,
-                          bool mqtt, bool versions)
+                          bool mqtt, bool versions, struct bytes inboxes)
 {
     bool unrestricted =
         bytes_equal_str(spec->name, BUS_HELPER) || bytes_equal_str(spec->name, BUS_RULE_HELPER);
 
     print_user(out, bus, spec->name);
     if (!unrestricted)
-        print_permissions(out, spec, /* mqtt= */ false, versions);
+        print_permissions(out, spec, /* mqtt= */ false, versions, inboxes);
     buf_str(out, "}\n");
     if (!mqtt || unrestricted)
         return;
     print_mqtt_user(out, bus, spec->name);
-    print_permissions(out, spec, /* mqtt= */ true, /* versions= */ false);
+    print_permissions(out, spec, /* mqtt= */ true, /* versions= */ false, (struct bytes){0});
     buf_str(out, "}\n");
 }
 
@@ -318,7 +320,7 @@ static struct user_size measure_user(const struct service_spec *spec, bool mqtt,
 {
     struct buf text = {0};
 
-    print_service(&text, /* bus= */ NULL, spec, mqtt, versions);
+    print_service(&text, /* bus= */ NULL, spec, mqtt, versions, (struct bytes){0});
     struct user_size size = {text.len + KEYS_BYTES, spec->name};
 
     buf_deinit(&text);
@@ -431,13 +433,86 @@ static void print_operator(struct buf *out, const struct catalog *c, const struc
     keys_wipe(&key, sizeof(key));
 }
 
+/* ---- replies to calls ---- */
+
+static bool service_may_call(const struct bus_spec *bus, struct bytes function)
+{
+    for (uint32_t k = 0; k < bus->publish_n; k++) {
+        if (subject_matches(bus->publish[k], function))
+            return true;
+    }
+    return false;
+}
+
+/* Whether a subject of the next list in `*text` matches. Advances `*text` to the end of that list. */
+static bool take_matching_list(struct bytes *text, struct bytes function)
+{
+    size_t at = 0, from = 0;
+    bool is_quoted = false, found = false;
+
+    for (; at < text->len && (is_quoted || text->data[at] != ']'); at++) {
+        if (text->data[at] != '"')
+            continue;
+        if (is_quoted && subject_matches(bytes_of(text->data + from, at - from), function))
+            found = true;
+        is_quoted = !is_quoted;
+        from = at + 1;
+    }
+    *text = at < text->len ? bytes_of(text->data + at, text->len - at) : (struct bytes){0};
+    return found;
+}
+
+/* The row of a token's user has only the text of format_permissions(), which starts with the lists for publishing. */
+static bool token_may_call(const struct bus_user *u, struct bytes function)
+{
+    struct bytes text = u->permissions;
+
+    if (!take_matching_list(&text, function))
+        return false;
+    if (!bytes_starts(text, bytes_str("], deny: [")))
+        return true;
+    text = bytes_of(text.data + 1, text.len - 1);
+    return !take_matching_list(&text, function);
+}
+
+/* A reload of the accounts cancels what allow_responses has granted, so a worker needs a lasting permission for the
+ * inboxes of its callers. The text continues a list of subjects. */
+static void print_caller_inboxes(struct buf *out, const struct catalog *c,
+                                 const struct service_spec *worker)
+{
+    const struct function_spec *end = worker->functions + worker->functions_n, *f;
+    struct subject_list l = {out, true};
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *caller = user_spec(c, s);
+
+        for (f = worker->functions; caller && f < end && !service_may_call(&caller->bus, f->name);)
+            f++;
+        if (caller && f < end)
+            add_subject(&l, "_INBOX.", caller->name, ".>");
+    }
+    for (uint32_t i = 0; i < c->bus_users.count; i++) {
+        for (f = worker->functions; f < end && !token_may_call(&c->bus_users.items[i], f->name);)
+            f++;
+        if (f < end)
+            add_subject(&l, "_INBOX.", c->bus_users.items[i].name, ".>");
+    }
+}
+
+/* ---- the file ---- */
+
 /*
+ * `room` is the number of bytes for the inboxes of callers. A worker whose list does not fit gets none.
+ *
  * The system account is not configured, so servers use their built-in one. On each reload, nats-server 2.9.10
  * replaces all configured accounts, but keeps registering its own subscriptions in the previous system account. A
  * server that connects later would not learn of these subscriptions, and its responses to stream requests would be
  * lost.
  */
-static void print_accounts(struct buf *out, const struct catalog *c, const struct key32 *bus)
+static void print_users(struct buf *out, const struct catalog *c, const struct key32 *bus,
+                        size_t room)
 {
     const struct service *s;
     bool mqtt = is_mqtt_enabled(c);
@@ -446,7 +521,7 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
     /* No service loses its access to make room for the subjects of versions. */
     bool versions =
         has_functions(c) && !(bus && find_first_too_large(c, mqtt, /* versions= */ true).bytes);
-    struct buf why = {0};
+    struct buf why = {0}, inboxes = {0};
 
     buf_str(out, "accounts {\n  APP: {jetstream: enabled, users: [\n");
     print_operator(out, c, bus, mqtt);
@@ -454,13 +529,35 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
     {
         const struct service_spec *spec = user_spec(c, s);
 
-        if (spec && !is_excluded(spec, &too_large, mqtt, &why))
-            print_service(out, bus, spec, mqtt, versions);
+        if (!spec || is_excluded(spec, &too_large, mqtt, &why))
+            continue;
+        buf_reset(&inboxes);
+        if (spec->functions_n && room)
+            print_caller_inboxes(&inboxes, c, spec);
+        if (inboxes.len > room)
+            buf_reset(&inboxes);
+        room -= inboxes.len;
+        print_service(out, bus, spec, mqtt, versions, buf_bytes(&inboxes));
     }
+    buf_deinit(&inboxes);
     buf_deinit(&why);
     for (uint32_t i = 0; i < c->bus_users.count; i++)
         print_token_user(out, bus, &c->bus_users.items[i], mqtt);
     buf_str(out, "  ]}\n}\n");
+}
+
+/* The inboxes grow with workers times callers, so they get only the space that all users have left. */
+static void print_accounts(struct buf *out, const struct catalog *c, const struct key32 *bus)
+{
+    size_t start = out->len;
+
+    print_users(out, c, bus, /* room= */ bus ? 0 : SIZE_MAX);
+    if (!bus || !has_functions(c) || out->len >= SERVICES_BYTES)
+        return;
+    size_t room = SERVICES_BYTES - out->len;
+
+    out->len = start;
+    print_users(out, c, bus, room);
 }
 
 /* ---- variables ---- */

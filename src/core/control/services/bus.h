@@ -12,7 +12,8 @@
  *   callable     the functions of all services, only for BUS_RULE_HELPER
  *
  * The first two are only for the service BUS_SERVICE. A service may publish and subscribe as its file specifies.
- * Replies to its own requests arrive at _INBOX.SERVICE.>, and it may reply to the requests that it receives.
+ * Replies to its own requests arrive at _INBOX.SERVICE.>, and it may reply to the requests that it receives. One with
+ * functions may also publish to the inboxes of the services and tokens that may call them.
  */
 #include "core/control/catalog/catalog.h"
 #include "core/pki/keys.h"

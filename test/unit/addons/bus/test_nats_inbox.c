@@ -38,8 +38,7 @@ static void test_a_worker_answers_no_other_request(void **state)
         if (was != '.')
             assert_false(nats_inbox_parse_token(&in, given, &token));
         in.reply[at] = was;
-        if (at > strlen(in.name) + 2)
-            assert_false(nats_inbox_parse_token(&in, bytes_of(given.data, at), &token));
+        assert_false(nats_inbox_parse_token(&in, bytes_of(given.data, at), &token));
     }
     assert_true(nats_inbox_parse_token(&in, given, &token));
 }

@@ -71,6 +71,41 @@ static void test_accounts_reflect_service_permissions(void **state)
     world_free(w);
 }
 
+/* Each of the services provides a function, and may call all of them. */
+static void test_inboxes_of_callers_displace_no_user(void **state)
+{
+    (void)state;
+    enum { SERVICES = 70 };
+    struct world *w = world_new(1);
+    struct spec_vars v = {.catalog = &w->nodes[0].control->context.catalog,
+                          .bus_key = &(struct key32){{1}}};
+    struct bytes all = bytes_str("shop.*");
+    struct arena mem = {0};
+    unsigned users = 0, lists = 0;
+
+    for (unsigned i = 0; i < SERVICES; i++) {
+        struct service_spec spec = with_bus(arena_printf(&mem, "s%059u", i));
+        struct function_spec f = {.name = bytes_str(arena_printf(&mem, "shop.f%u", i)),
+                                  .version = bytes_str("1.0.0")};
+
+        spec.bus.publish = &all;
+        spec.functions = &f;
+        spec.functions_n = 1;
+        world_apply(w, 0, &spec, 1);
+    }
+    const char *accounts = resolve(&v, "${messages.accounts}", &mem);
+
+    for (const char *at = accounts; (at = strstr(at, "allow_responses")) != NULL; at++)
+        users++;
+    for (const char *at = accounts; (at = strstr(at, ".>\", \"$JS.API.INFO")) != NULL; at++)
+        lists++;
+    assert_int_equal(users, SERVICES);
+    assert_in_range(lists, SERVICES / 4, SERVICES - 1);
+    assert_true(strlen(accounts) <= FILE_SPEC_TEXT_MAX);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
 /* MQTT clients have a user and a password, which exist only where MQTT is enabled. */
 static void test_mqtt_has_users_of_its_own(void **state)
 {
@@ -167,6 +202,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_accounts_reflect_service_permissions),
+        cmocka_unit_test(test_inboxes_of_callers_displace_no_user),
         cmocka_unit_test(test_mqtt_has_users_of_its_own),
         cmocka_unit_test(test_token_is_denied_all_versions_of_a_denied_function),
         cmocka_unit_test(test_rule_service_learns_which_functions_are_idempotent),
