@@ -320,6 +320,35 @@ bool args_has(const struct args *a, enum flag_id id)
     return a->given[id];
 }
 
+int args_match_name(const struct args *a, const char *name)
+{
+    for (int i = 0; i < a->words_n; i++) {
+        size_t len = strcspn(name, " ");
+
+        if (!bytes_equal_str(bytes_of(name, len), a->words[i]))
+            return 0;
+        if (!name[len])
+            return i + 1;
+        name += len + 1;
+    }
+    return 0;
+}
+
+const char *args_join_words(const struct args *a, int words, struct arena *mem)
+{
+    const char *text = "";
+
+    for (int i = 0; i < words; i++)
+        text = arena_printf(mem, "%s%s%s", text, i ? " " : "", a->words[i]);
+    return text;
+}
+
+void args_drop_words(struct args *a, int words)
+{
+    a->words_n -= words;
+    memmove(a->words, a->words + words, (size_t)a->words_n * sizeof(a->words[0]));
+}
+
 bool args_is_accepted(enum flag_id id, flag_set set, const char *command)
 {
     const char *owner = args_flags[id].command;
@@ -555,7 +584,7 @@ static int parse_value(struct args *a, enum flag_id id, const char *value, struc
     return 0;
 }
 
-/* --ack has no value in `kith receive`, and --drill has none in `kith restore`. These uses are recognised by the
+/* --ack has no value in `kith bus receive`, and --drill has none in `kith restore`. These uses are recognised by the
  * next argument not being a valid value. */
 static bool is_without_value(int id, const char *next)
 {

@@ -235,6 +235,12 @@ enum { ARGS_BAD = 1 };
 int args_parse(struct args *ret, int argc, char **argv, struct buf *why);
 
 bool args_has(const struct args *a, enum flag_id id);
+/* Returns the number of words in a command's `name` if the first arguments are those words, and otherwise 0. */
+int args_match_name(const struct args *a, const char *name);
+/* Returns the first `words` arguments, separated by spaces. */
+const char *args_join_words(const struct args *a, int words, struct arena *mem);
+/* Removes the first `words` arguments. */
+void args_drop_words(struct args *a, int words);
 flag_set args_given(const struct args *a);
 /* Returns --since or --until as a wall-clock time, or 0 if it is not given. For these flags, `number` holds the age
  * in ms. */

@@ -45,7 +45,8 @@ static int load_context(struct kith *k)
 {
     const char *name = cli_named_context(k), *base = operator_dir_base(&k->conn, &k->mem);
 
-    if (is_command_among(k, (const char *[]){"context", "setup", "remote", NULL}))
+    if (is_command_among(k, (const char *[]){"context", "remote", NULL}) ||
+        (k->verb->flags & FLAGS_SETUP))
         return KITH_DONE;
     /* Inside a service, use the local daemon regardless of the user's current context. */
     if (!name && base && !k->conn.options.address && !getenv_nonempty("KITH_INSTANCE"))
@@ -59,7 +60,7 @@ static int load_context(struct kith *k)
             k, (const char *[]){"leave", "join", "backup", "register", "deregister", NULL}))
         return kith_usage(
             k, "`kith %s` acts on one host, and context %s has several: choose one, such as -a %s",
-            k->verb->name, name, k->context.hosts[0]);
+            k->typed_name, name, k->context.hosts[0]);
     return status;
 }
 

@@ -4,7 +4,6 @@
 #include "cmd/kith/groups.h"
 #include "lib/base/nearest.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define COLUMN 30 /* where descriptions begin */
@@ -105,7 +104,12 @@ void help_print_overview(struct buf *out)
         buf_byte(out, '\n');
         list_group(out, &everyday_groups[g]);
     }
-    buf_str(out, "\nMore commands: `kith help all`, or `kith help GROUP` with one of\n");
+    buf_str(
+        out,
+        "\nIf something is wrong, run `kith status` first. Then run `why` for a service, `doctor` on a host,\n"
+        "or `host probe` for the network. `instance check` and `debug health` are about health checks.\n"
+        "\nMore commands: `kith host --help`, and likewise cluster, service, instance, volume, auth, debug.\n"
+        "`kith help all` lists everything, and `kith help GROUP` one of\n");
     list_topics(out);
     buf_str(out, "\n`kith COMMAND --help` has the flags and an example. -o json prints JSON.\n"
                  "Exit status: 0 success, 1 failure, 2 wrong usage.\n");
@@ -130,120 +134,136 @@ bool help_print_topic(struct buf *out, const struct args *args)
 
 void help_print_command_body(struct buf *out, const struct verb *verb)
 {
-    buf_printf(out, "kith %s%s%s: %s\n", aliases_preferred_name(verb), *verb->words ? " " : "",
-               verb->words, verb->summary);
+    const char *preferred = aliases_preferred_name(verb), *title = "\nAliases:\n";
+    struct arena mem = {0};
+    struct command_names names = aliases_list_names(&mem);
+
+    buf_printf(out, "kith %s%s%s: %s\n", preferred, *verb->words ? " " : "", verb->words,
+               verb->summary);
     if (verb->help)
         buf_printf(out, "\n%s", verb->help);
     if (verb->example)
         buf_printf(out, "\nExample:\n  %s\n", verb->example);
-    for (size_t i = 0; aliases_other_name(verb, i); i++)
-        buf_printf(out, "%s  kith %s\n", i ? "" : "\nAliases:\n", aliases_other_name(verb, i));
+    for (const struct command_name *n = names.items; n < names.items + names.count; n++) {
+        if (n->verb == verb && !n->hidden && strcmp(n->text, preferred) != 0) {
+            buf_printf(out, "%s  kith %s\n", title, n->text);
+            title = "";
+        }
+    }
     if (verb->flags)
         buf_str(out, "\nFlags:\n");
     print_flags(out, verb->flags, verb);
+    arena_deinit(&mem);
+}
+
+/* Returns the names that continue `prefix`. Hidden ones count only if there are no others, as below a former noun. */
+static struct command_names names_below(const char *prefix, struct arena *mem)
+{
+    struct command_names all = aliases_list_names(mem);
+    struct command_name *found = arena_array(mem, all.count, sizeof(*found));
+    size_t count = 0, len = strlen(prefix);
+
+    for (int hidden = 0; hidden < 2 && !count; hidden++) {
+        for (const struct command_name *n = all.items; n < all.items + all.count; n++) {
+            if (n->hidden == hidden && strncmp(n->text, prefix, len) == 0 && n->text[len] == ' ')
+                found[count++] = *n;
+        }
+    }
+    return (struct command_names){found, count};
+}
+
+static const char *name_to_show(const struct command_name *name)
+{
+    return name->hidden ? aliases_preferred_name(name->verb) : name->text;
+}
+
+/* Prints nothing, not even the title, if there are no subcommands. */
+static bool list_subcommands(struct buf *out, const char *title, const char *prefix)
+{
+    struct arena mem = {0};
+    struct command_names names = names_below(prefix, &mem);
+
+    buf_str(out, names.count ? title : "");
+    for (size_t i = 0; i < names.count; i++)
+        print_entry(out, name_to_show(&names.items[i]), names.items[i].verb->summary);
+    arena_deinit(&mem);
+    return names.count > 0;
 }
 
 void help_print_command(struct buf *out, const struct verb *verb)
 {
     help_print_command_body(out, verb);
+    (void)list_subcommands(out, "\nSubcommands:\n", aliases_preferred_name(verb));
     buf_byte(out, '\n');
     help_print_global_flags(out);
 }
 
-static bool begins_with(const char *name, const char *word)
-{
-    size_t len = strlen(word);
-
-    return strncmp(name, word, len) == 0 && name[len] == ' ';
-}
-
-/* Returns the command's name or alias that has `word` as its first word. Returns NULL if there is none, or the
- * command is internal. */
-static const char *subcommand_name(const struct verb *verb, const char *word)
-{
-    const char *name = aliases_preferred_name(verb);
-
-    for (size_t i = 0; name && !begins_with(name, word); i++)
-        name = aliases_other_name(verb, i);
-    return group_is_internal(verb) ? NULL : name;
-}
-
 bool help_print_subcommands(struct buf *out, const struct args *args)
 {
-    size_t before = out->len;
+    struct arena mem = {0};
+    const char *noun = args_join_words(args, args->words_n, &mem);
+    bool found = list_subcommands(out, arena_printf(&mem, "kith %s ...\n\n", noun), noun);
 
-    for (size_t i = 0; args->words_n == 1 && i < kith_verb_count(); i++) {
-        const char *name = subcommand_name(kith_verb_at(i), args->words[0]);
-
-        if (name && out->len == before)
-            buf_printf(out, "kith %s ...\n\n", args->words[0]);
-        if (name)
-            print_entry(out, name, kith_verb_at(i)->summary);
-    }
-    return out->len > before;
+    arena_deinit(&mem);
+    return found;
 }
 
-/* Returns the number of leading arguments that form the command's name, or 0 if they do not match. */
-static int match_name_words(const struct verb *verb, const struct args *args)
+struct word_list {
+    const char **words;
+    size_t count;
+};
+
+/* Returns the distinct words that may follow `prefix`. */
+static struct word_list words_after(const char *prefix, struct arena *mem)
 {
-    const char *space = strchr(verb->name, ' ');
+    struct command_names names = names_below(prefix, mem);
+    struct word_list list = {arena_array(mem, names.count + 1, sizeof(const char *)), 0};
 
-    if (args->words_n == 0)
-        return 0;
-    if (!space)
-        return strcmp(verb->name, args->words[0]) == 0;
-    size_t first = (size_t)(space - verb->name);
+    for (size_t i = 0; i < names.count; i++) {
+        const char *rest = names.items[i].text + strlen(prefix) + 1;
+        struct bytes word = bytes_of(rest, strcspn(rest, " "));
 
-    if (args->words_n < 2 || strlen(args->words[0]) != first ||
-        strncmp(verb->name, args->words[0], first) != 0)
-        return 0;
-    return strcmp(space + 1, args->words[1]) == 0 ? 2 : 0;
+        if (!list.count || !bytes_equal_str(word, list.words[list.count - 1]))
+            list.words[list.count++] = arena_str(mem, word);
+    }
+    return list;
 }
 
-#define VERBS_MAX 256 /* more than the number of commands */
-
-/* A two-word command may have a typo in either word, so the two are also compared as one string. */
-static const char *nearest_verb(const struct args *args)
+/* A typo may be in any word of a name, so names are compared as whole strings. */
+static const char *nearest_command(const struct args *args, struct arena *mem)
 {
-    const char *names[VERBS_MAX];
-    char both[128];
-    size_t n = 0;
+    struct command_names all = aliases_list_names(mem);
+    const char **texts = arena_array(mem, all.count, sizeof(*texts));
 
-    for (; n < kith_verb_count() && n < VERBS_MAX; n++)
-        names[n] = aliases_preferred_name(kith_verb_at(n));
-    const char *near = nearest_word(bytes_str(args->words[0]), names, n);
+    for (size_t i = 0; i < all.count; i++)
+        texts[i] = all.items[i].text;
+    for (int n = args->words_n < COMMAND_WORDS_MAX ? args->words_n : COMMAND_WORDS_MAX; n; n--) {
+        const char *near = nearest_word(bytes_str(args_join_words(args, n, mem)), texts, all.count);
 
-    if (near || args->words_n < 2)
-        return near;
-    snprintf(both, sizeof(both), "%s %s", args->words[0], args->words[1]);
-    return nearest_word(bytes_str(both), names, n);
+        for (size_t i = 0; near && i < all.count; i++) {
+            if (texts[i] == near)
+                return name_to_show(&all.items[i]);
+        }
+    }
+    return NULL;
 }
 
-/* Reports a missing or unknown subcommand. Returns false if the first argument has no subcommands. */
-static bool report_bad_subcommand(const struct args *args, struct buf *why)
+/* Reports a missing or unknown subcommand of the first `words` arguments. Returns false if they have none. */
+static bool report_bad_subcommand(const struct args *args, int words, struct buf *why,
+                                  struct arena *mem)
 {
-    const char *word = args->words[0], *names[VERBS_MAX];
-    size_t n = 0, skipped = strlen(word) + 1;
+    const char *noun = args_join_words(args, words, mem);
+    const char *word = args->words_n > words ? args->words[words] : NULL;
+    struct word_list next = words_after(noun, mem);
+    const char *near = word ? nearest_word(bytes_str(word), next.words, next.count) : NULL;
 
-    for (size_t i = 0; i < kith_verb_count() && n < VERBS_MAX; i++) {
-        const char *name = subcommand_name(kith_verb_at(i), word);
-
-        if (name)
-            names[n++] = name + skipped;
-    }
-    if (!n)
-        return false;
-    const char *near = args->words_n > 1 ? nearest_word(bytes_str(args->words[1]), names, n) : NULL;
-
-    if (near) {
-        buf_printf(why, "unknown command '%s %s'; did you mean '%s %s'?", word, args->words[1],
-                   word, near);
-        return true;
-    }
-    buf_printf(why, "'%s' needs one of these subcommands:", word);
-    for (size_t i = 0; i < n; i++)
-        buf_printf(why, "%s %s", i ? "," : "", names[i]);
-    return true;
+    if (near)
+        buf_printf(why, "unknown command '%s %s'; did you mean '%s %s'?", noun, word, noun, near);
+    else if (next.count)
+        buf_printf(why, "'%s' needs one of these subcommands:", noun);
+    for (size_t i = 0; !near && i < next.count; i++)
+        buf_printf(why, "%s %s", i ? "," : "", next.words[i]);
+    return next.count > 0;
 }
 
 /* Names the Kith equivalent of commands that Docker users type. */
@@ -262,52 +282,17 @@ static bool suggest_for_docker(const struct args *args, struct buf *why)
     return why->len > 0;
 }
 
-const struct verb *help_find_command(const struct args *args, int *ret_words, struct buf *why)
+static void report_unknown_command(const struct args *args, struct buf *why, struct arena *mem)
 {
-    const struct verb *verb = NULL, *alias = aliases_find(args);
-
-    for (size_t i = 0; !verb && i < kith_verb_count(); i++)
-        verb = (*ret_words = match_name_words(kith_verb_at(i), args)) ? kith_verb_at(i) : NULL;
-    /* `kith service show` without another argument shows the service named "show", for compatibility. */
-    if (alias &&
-        (!verb || args->words_n - *ret_words > verb->words_max || args_has(args, FLAG_HELP))) {
-        *ret_words = ALIAS_WORDS;
-        return alias;
-    }
-    if (verb)
-        return verb;
-    if (args->words_n == 0) {
-        buf_str(why, "a command is missing, such as `kith status`");
-        return NULL;
-    }
-    if (suggest_for_docker(args, why) || report_bad_subcommand(args, why))
-        return NULL;
-    const char *near = nearest_verb(args);
+    if (suggest_for_docker(args, why) ||
+        (args->words_n > 1 && report_bad_subcommand(args, 2, why, mem)) ||
+        report_bad_subcommand(args, 1, why, mem))
+        return;
+    const char *near = nearest_command(args, mem);
 
     buf_printf(why, "unknown command '%s'", args->words[0]);
     if (near)
         buf_printf(why, "; did you mean '%s'?", near);
-    return NULL;
-}
-
-/* "images purne" or "backup run": the subcommand that was probably meant, or NULL. */
-static const char *nearest_subcommand(const struct verb *verb, const char *word)
-{
-    const char *names[VERBS_MAX];
-    size_t n = 0, skipped = strlen(verb->name) + 1;
-
-    for (size_t i = 0; i < kith_verb_count() && n < VERBS_MAX; i++) {
-        const char *name = kith_verb_at(i)->name;
-
-        if (begins_with(name, verb->name))
-            names[n++] = name + skipped;
-        else if (strncmp(name, verb->name, skipped - 1) == 0 &&
-                 strncmp(name + skipped - 1, "s ", 2) == 0 && strcmp(name + skipped + 1, word) == 0)
-            return name;
-    }
-    const char *near = n ? nearest_word(bytes_str(word), names, n) : NULL;
-
-    return near ? near - skipped : NULL;
 }
 
 static const char *find_unsupported_flag(const struct verb *verb, const struct args *args)
@@ -320,30 +305,65 @@ static const char *find_unsupported_flag(const struct verb *verb, const struct a
     return NULL;
 }
 
-int help_check_usage(const struct verb *verb, const struct args *args, int words, struct buf *why)
+const struct verb *help_find_command(const struct args *args, int *ret_words, struct buf *why,
+                                     struct arena *mem)
+{
+    int alias_words;
+    const struct verb *verb = NULL, *alias = aliases_find(args, &alias_words);
+
+    for (size_t i = 0; !verb && i < kith_verb_count(); i++)
+        verb = (*ret_words = args_match_name(args, kith_verb_at(i)->name)) ? kith_verb_at(i) : NULL;
+    /* An alias never captures a valid use of a command: `kith service rm` shows the service named "rm". */
+    if (alias && (!verb || args->words_n - *ret_words > verb->words_max ||
+                  find_unsupported_flag(verb, args) || args_has(args, FLAG_HELP))) {
+        *ret_words = alias_words;
+        return alias;
+    }
+    if (!args->words_n)
+        buf_str(why, "a command is missing, such as `kith status`");
+    else if (!verb)
+        report_unknown_command(args, why, mem);
+    return verb;
+}
+
+/* "images purne" or "backup run": the subcommand that was probably meant, or NULL. */
+static const char *nearest_subcommand(const char *name, const char *word, struct arena *mem)
+{
+    const char *plural = arena_printf(mem, "%ss %s", name, word);
+    struct word_list next = words_after(name, mem);
+    const char *near = nearest_word(bytes_str(word), next.words, next.count);
+
+    if (kith_verb_named(plural))
+        return aliases_preferred_name(kith_verb_named(plural));
+    return near ? arena_printf(mem, "%s %s", name, near) : NULL;
+}
+
+int help_check_usage(const struct verb *verb, const struct args *args, int words, struct buf *why,
+                     struct arena *mem)
 {
     const char *unsupported = find_unsupported_flag(verb, args);
+    const char *name = args_join_words(args, words, mem);
     int n = args->words_n - words;
     const char *suggestion = n > 0 && (unsupported || n > verb->words_max)
-                                 ? nearest_subcommand(verb, args->words[words])
+                                 ? nearest_subcommand(name, args->words[words], mem)
                                  : NULL;
 
     if (suggestion) {
-        buf_printf(why, "unknown command '%s %s'; did you mean '%s'?", verb->name,
-                   args->words[words], suggestion);
+        buf_printf(why, "unknown command '%s %s'; did you mean '%s'?", name, args->words[words],
+                   suggestion);
         return KITH_USAGE;
     }
     if (unsupported) {
-        buf_printf(why, "kith %s takes no --%s", aliases_preferred_name(verb), unsupported);
+        buf_printf(why, "kith %s takes no --%s", name, unsupported);
         return KITH_USAGE;
     }
     if (n < verb->words_min)
-        buf_printf(why, "kith %s needs %s%s", aliases_preferred_name(verb), verb->words,
+        buf_printf(why, "kith %s needs %s%s", name, verb->words,
                    strcmp(verb->name, "undo") == 0
-                       ? ": `kith commands` and `kith conflicts` list their ids"
+                       ? ": `kith change ls` and `kith change conflicts` list their ids"
                        : "");
     else if (n > verb->words_max)
-        buf_printf(why, "kith %s: unexpected argument '%s'%s", aliases_preferred_name(verb),
+        buf_printf(why, "kith %s: unexpected argument '%s'%s", name,
                    args->words[words + verb->words_max],
                    verb->words_max == 0 && verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)
                        ? "; name a file with -f"

@@ -82,13 +82,6 @@ int kith_earn(struct kith *k)
     return k->add_ons.earn ? k->add_ons.earn(k) : exec_addon(k, "kith-earn", "kith-earn");
 }
 
-/* Removes the command's name, so that `words` has only its arguments. */
-static void drop_command_name(struct args *args, int words)
-{
-    args->words_n -= words;
-    memmove(args->words, args->words + words, (size_t)args->words_n * sizeof(args->words[0]));
-}
-
 static int print_help(struct kith *k)
 {
     if (k->verb)
@@ -104,7 +97,9 @@ static int print_version(struct kith *k)
     return kith_print(k);
 }
 
-static int run_command_line(struct kith *k, int argc, char **argv, struct buf *why)
+/* `names` outlives the command, which may reset k->mem. */
+static int run_command_line(struct kith *k, int argc, char **argv, struct buf *why,
+                            struct arena *names)
 {
     int words = 0;
 
@@ -117,51 +112,51 @@ static int run_command_line(struct kith *k, int argc, char **argv, struct buf *w
         return print_version(k);
     if (k->args.words_n && strcmp(k->args.words[0], "help") == 0) {
         k->args.given[FLAG_HELP] = true;
-        drop_command_name(&k->args, 1);
+        args_drop_words(&k->args, 1);
     }
     if (!k->args.words_n && args_has(&k->args, FLAG_HELP))
         return print_help(k);
     if (args_has(&k->args, FLAG_HELP) && help_print_topic(&k->out, &k->args))
         return kith_print(k);
-    k->verb = help_find_command(&k->args, &words, why);
+    k->verb = help_find_command(&k->args, &words, why, names);
     if (!k->verb && args_has(&k->args, FLAG_HELP) && help_print_subcommands(&k->out, &k->args))
         return kith_print(k);
     if (!k->verb)
         return kith_usage(k, "%s", buf_cstr(why));
-    diagnostics_set_command(aliases_preferred_name(k->verb));
+    k->typed_name = args_join_words(&k->args, words, names);
+    diagnostics_set_command(k->typed_name);
     if (args_has(&k->args, FLAG_HELP))
         return print_help(k);
-    if (help_check_usage(k->verb, &k->args, words, why))
+    if (help_check_usage(k->verb, &k->args, words, why, names))
         return kith_usage(k, "%s", buf_cstr(why));
     if (k->args.format == VIEW_CSV && k->verb->run != kith_plot && k->verb->run != kith_report &&
         k->verb->run != kith_earn)
         return kith_usage(
             k,
-            "-o csv is for `kith plot`, `kith report` and `kith earn`: write table, wide, json or yaml");
-    drop_command_name(&k->args, words);
-    struct arena names = {0};
+            "-o csv is for `kith metrics plot`, `kith metrics report` and `kith earn`: write table, wide, json or yaml");
+    args_drop_words(&k->args, words);
     int status = cli_configure(k);
 
-    status = status ? status : short_names_resolve(k, &names);
+    status = status ? status : short_names_resolve(k, names);
     if (status == KITH_DONE && words == 1)
         aliases_resolve_ls(k);
-    status = status ? status : k->verb->run(k);
-    arena_deinit(&names);
-    return status;
+    return status ? status : k->verb->run(k);
 }
 
 int kith_main(int argc, char **argv, struct add_ons add_ons)
 {
     struct kith k = {.argv = argv, .add_ons = add_ons};
     struct buf why = {0};
+    struct arena names = {0};
 
     signal(SIGPIPE, SIG_IGN); /* connections and kith_print() handle EPIPE */
     keys_init();
-    int status = run_command_line(&k, argc, argv, &why);
+    int status = run_command_line(&k, argc, argv, &why, &names);
 
     connection_deinit(&k.conn);
     contexts_deinit(&k.context);
     buf_deinit(&why);
+    arena_deinit(&names);
     buf_deinit(&k.out);
     upload_set_deinit(&k.uploads);
     arena_deinit(&k.mem);

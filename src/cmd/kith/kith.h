@@ -29,6 +29,7 @@ struct add_ons {
 struct kith {
     struct add_ons add_ons;
     const struct verb *verb;
+    const char *typed_name; /* the one of its names that the user wrote */
     struct args args;
     char **argv; /* as passed to main() */
     struct connection conn;
@@ -40,7 +41,7 @@ struct kith {
 
 /* One command of the command line. */
 struct verb {
-    const char *name;  /* one word or two: "token new" */
+    const char *name;  /* as released, in one word or two; see aliases.h */
     const char *words; /* argument synopsis for help: "NAME N" */
     int words_min, words_max;
     flag_set flags;      /* accepted FLAG_BIT()s, in addition to FLAGS_GLOBAL */
@@ -217,7 +218,7 @@ int kith_login(struct kith *k);
 int kith_dashboard(struct kith *k);
 int kith_logout(struct kith *k);
 int kith_whoami(struct kith *k);
-/* Prints like `kith whoami`. */
+/* Prints like `kith auth whoami`. */
 int kith_show_identity(struct kith *k, const struct identity_response *who);
 int kith_can(struct kith *k);
 int kith_key_new(struct kith *k);

@@ -21,20 +21,20 @@ static const struct verb verbs[] = {
      "transfers between them, and removes them. The default of --timeout is 2m for the start, and 30s for a test.\n",
      "sudo kith doctor", kith_doctor},
     {"schema", "[x-kith|markdown]", 0, 1, 0, "print the JSON Schema of service files",
-     "Editors use it for completion and validation. `kith validate` checks more. With x-kith it prints a\n"
-     "schema for Compose files that checks that key, and with markdown the reference of the keys.\n",
+     "Editors use it for completion and validation. `kith service validate` checks more. With x-kith it\n"
+     "prints a schema for Compose files that checks that key, and with markdown the reference of the keys.\n",
      "kith schema > service.schema.json", kith_schema},
     {"members", "", 0, 0, F(ALL) | F(SORT), "list the hosts of the cluster",
      "RTT_MS is the round-trip time that the responding host has measured. A value with ~ is estimated\n"
-     "from network coordinates, as in `kith rtt`.\n",
+     "from network coordinates, as in `kith host rtt`.\n",
      "kith members -o wide", kith_members},
     {"info", "", 0, 0, 0, "show the id, version and counters of the responding host", NULL,
-     "kith info -a ssh://root@web1", kith_info},
+     "kith host info -a ssh://root@web1", kith_info},
     {"rtt", "A [B]", 1, 2, 0, "show the round-trip time between hosts",
      "A and B are names or ids of hosts. Without B it shows the time from A to every other host. Estimates\n"
      "come from network coordinates, which need a few seconds after a start. ERROR is their recent\n"
      "relative error. MEASURED_MS is shown if the responding host is one of the two and probes the other.\n",
-     "kith rtt web1 web2", kith_rtt},
+     "kith host rtt web1 web2", kith_rtt},
     {"probe", "[ADDR... | @CLUSTER]", 0, ARGS_WORDS_MAX, 0,
      "diagnose the connection to hosts, and compare their views",
      "For each address it tests the connection, the handshake and the key, and prints the cluster, host\n"
@@ -44,10 +44,10 @@ static const struct verb verbs[] = {
      "no-key-here, not-admitted, other-cluster, version and mute. Each comes with advice. The exit status\n"
      "is 1 if a host fails or the hosts differ.\n"
      "With @CLUSTER it tests the gateways of a bridge, from both sides.\n",
-     "kith probe 10.0.0.1 10.0.0.2", kith_probe},
+     "kith host probe 10.0.0.1 10.0.0.2", kith_probe},
     {"validate", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX, 0,
      "check service files, without a cluster", "- reads standard input.\n",
-     "kith validate shop.yaml", kith_validate},
+     "kith service validate shop.yaml", kith_validate},
     {"import compose", "FILE...", 1, ARGS_LIST_MAX,
      F(ENV_FILE) | F(PROFILE) | F(STACK) | F(IGNORE) | F(PUBLISH) | F(SECRET),
      "convert a Compose file to a service file",
@@ -59,7 +59,7 @@ static const struct verb verbs[] = {
      "kith import compose compose.yaml > shop.yaml", kith_import_compose},
     {"diff", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX, F(PULL), "show what `kith apply` would change",
      "Removed lines start with -, and added lines with +. It changes nothing.\n",
-     "kith diff shop.yaml", kith_diff},
+     "kith service diff shop.yaml", kith_diff},
     {"apply", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX,
      F(PULL) | F(WAIT) | F(ACK) | F(UPGRADE_DATA) | CONDITION_FLAGS,
      "create or update services from service files",
@@ -83,59 +83,60 @@ static const struct verb verbs[] = {
      "connections, store, store_used.\n"
      "--since is at most 60d, and 1h by default. Without a terminal it prints a table. It also takes -o\n"
      "csv.\n",
-     "kith plot web cpu --since 6h", kith_plot},
+     "kith metrics plot web cpu --since 6h", kith_plot},
     {"forecast", "SERIES | SERVICE[/SLOT]|HOST METRIC", 1, 2, 0,
      "forecast a metric for the next minutes and 48 hours",
-     "Name the metric as for `kith plot`, or by its series, such as service/web/requests. It also prints\n"
-     "how accurate the forecasts of the last day were.\n",
-     "kith forecast web requests", kith_forecast},
+     "Name the metric as for `kith metrics plot`, or by its series, such as service/web/requests. It also\n"
+     "prints how accurate the forecasts of the last day were.\n",
+     "kith metrics forecast web requests", kith_forecast},
     {"advise", "[SERVICE]", 0, 1, F(STACK) | F(FILE) | F(APPLY) | F(ACK) | F(PLACEMENT),
      "recommend resource requests or moves, and predict full disks",
      "The recommended CPU is the p95 of last week's 5-minute averages plus 15 %. The recommended memory is\n"
      "the peak plus 15 %. Both are of the instance that used most. --apply sets them, and restarts\n"
      "nothing. Disks are predicted from the daily growth of the last four weeks.\n"
      "With --placement it lists the moves that would reduce the traffic between hosts, with their gain and\n"
-     "cost. Kith makes the automatic ones itself. Make the others with `kith move` or `kith volume move`.\n",
-     "kith advise web --apply", kith_advise},
+     "cost. Kith makes the automatic ones itself. Make the others with `kith instance move` or `kith volume\n"
+     "move`.\n",
+     "kith metrics advise web --apply", kith_advise},
     {"report", "[FILE]", 0, 1, F(MONTH), "report how well services have met their SLOs",
      "For each service with `sla:` it shows the compliance over a day, a week and a month, and the\n"
      "remaining error budget. The extension of FILE chooses the format: .html, .csv or .json. The tag\n"
      "`cost` of a host is its monthly cost, which is divided among its services.\n",
-     "kith report slo.html --month", kith_report},
+     "kith metrics report slo.html --month", kith_report},
     {"services", "", 0, 0, 0, "list the services and their healthy instances", NULL,
      "kith services", kith_services},
     {"service", "NAME", 1, 1, F(STACK) | F(FILE), "show the details of a service", NULL,
      "kith service web --file", kith_service},
     {"instances", "[SERVICE]", 0, 1, F(STACK) | F(ALL), "list the instances and their hosts", NULL,
-     "kith instances web", kith_instances},
+     "kith instance ls web", kith_instances},
     {"endpoints", "SERVICE", 1, 1, F(STACK), "list the addresses of a service's healthy instances",
-     NULL, "kith endpoints web", kith_endpoints},
+     NULL, "kith service endpoints web", kith_endpoints},
     {"lookup", "SERVICE", 1, 1, F(LOOKUP), "read a service's endpoints from the local lookup file",
      "It reads the file that applications read through libkith, so it also works while kithd is down. The\n"
      "file's age is printed on standard error.\n",
-     "kith lookup web", kith_show_lookup},
+     "kith service lookup web", kith_show_lookup},
     {"watch service", "SERVICE", 1, 1, F(LOOKUP),
      "print a service's endpoints whenever they change",
      "It reads the local lookup file. It runs until Ctrl-C, or until --timeout has passed without a\n"
      "change.\n",
-     "kith watch service web", kith_watch_service},
+     "kith service watch web", kith_watch_service},
     {"register", "SERVICE ADDR:PORT", 2, 2, F(ID) | F(TAG) | F(TTL) | F(PORT_NAME) | F(ACK),
      "register an endpoint that Kith does not run",
      "Lookups on every host find the endpoint while the host that accepted the registration is up.\n"
      "Registering it again renews a --ttl. Other values with the same --id replace it. With :PORT alone,\n"
      "the address is that host's.\n",
-     "kith register db 10.0.0.7:5432 --ttl 1m", kith_register},
+     "kith service register db 10.0.0.7:5432 --ttl 1m", kith_register},
     {"deregister", "ID", 1, 1, F(ACK), "remove a registered endpoint",
      "Send the command to the host that accepted the registration.\n",
-     "kith deregister db@10.0.0.7:5432", kith_deregister},
+     "kith service deregister db@10.0.0.7:5432", kith_deregister},
     {"sessions", "", 0, 0, 0, "list the sessions and the keys that they have locked", NULL,
-     "kith session ls", kith_sessions},
+     "kith kv session ls", kith_sessions},
     {"end session", "ID", 1, 1, 0, "destroy a session, and release its locks",
-     "Any host accepts this, also while the session's own host is down. Write ID as `kith session ls` or\n"
+     "Any host accepts this, also while the session's own host is down. Write ID as `kith kv session ls` or\n"
      "Consul's clients print it.\n",
-     "kith session rm 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_end_session},
+     "kith kv session rm 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_end_session},
     {"ports", "", 0, 0, 0, "list the published ports",
-     "PROBLEM names the hosts on which a port does not answer, and the cause.\n", "kith ports",
+     "PROBLEM names the hosts on which a port does not answer, and the cause.\n", "kith host ports",
      kith_ports},
     {"dashboard", "[[LOCAL:]PORT | URL]", 0, 1, 0, "open the dashboard in your browser",
      "Opens a tunnel, with or without ssh, and signs you in with a token in your name. The token lasts 8\n"
@@ -148,7 +149,7 @@ static const struct verb verbs[] = {
      "connection. LOCAL defaults to PORT; 0 chooses a free one. It needs the same permission as `kith\n"
      "exec`. On the host's network, a port that is not under the service's `ports` also needs `run` on\n"
      "`node:*`.\n",
-     "kith forward -p shop db 15432:5432", kith_forward},
+     "kith service forward -p shop db 15432:5432", kith_forward},
     {"jobs", "[NAME]", 0, 1, F(STACK), "list the jobs, or the last runs of one",
      "RUN is an instance, so `kith logs RUN` shows its output. RESULT is ok, failed, runs, waits, stopped,\n"
      "or lost if its host was lost.\n",
@@ -185,124 +186,125 @@ static const struct verb verbs[] = {
      F(STACK) | F(EMPTY) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
      "restart the instances of services, one at a time",
      "NAME/SLOT restarts that instance immediately. With --empty, a slot with `data: cache` starts with an\n"
-     "empty data directory. `kith data` lists the previous one.\n",
+     "empty data directory. `kith instance data` lists the previous one.\n",
      "kith restart web", kith_restart},
     {"rollout", "SERVICE", 1, 1, F(STACK), "show the progress and the versions of a rolling update",
      "A healthy instance is replaced only after the healthy count has recovered. A version that does not\n"
      "become healthy is rolled back automatically, after the time of the key `rollback`. BACK has the\n"
      "reason. A version's STATE is good once the service has been healthy with it.\n",
-     "kith rollout web", kith_rollout},
+     "kith service rollout web", kith_rollout},
     {"rollback", "SERVICE [VERSION]", 1, 2,
      F(STACK) | F(WITH_DATA) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
-     "return to a previous version of a service",
-     "Without VERSION it takes the previous one; `kith rollout` lists them. The version is applied again,\n"
-     "and is rolled back if it fails. The count stays. A second rollback undoes the first. After an\n"
+     "return one service to a previous version",
+     "For a stack use `kith release rollback`, which keeps its services and its release in step.\n"
+     "Without VERSION it takes the previous one; `kith service rollout` lists them. The version is applied\n"
+     "again, and is rolled back if it fails. The count stays. A second rollback undoes the first. After an\n"
      "automatic rollback, the first one without VERSION only confirms that, and restarts nothing.\n",
-     "kith rollback db --with-data", kith_rollback},
+     "kith service rollback db --with-data", kith_rollback},
     {"rm", "NAME...", 1, CHANGE_NAMES_MAX,
      F(STACK) | F(CASCADE) | F(FORCE) | F(PURGE) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
      "stop and remove services",
      "Their data stay unless --purge is given, which also works after the service is gone. With --force\n"
      "the service is removed immediately, even if others depend on it, it still runs, or its hosts are\n"
      "unreachable. NAME may then be an id.\n",
-     "kith rm web --wait", kith_rm},
+     "kith service rm web --wait", kith_rm},
     {"rename", "NAME NEW", 2, 2, F(ACK) | F(WAIT) | CONDITION_FLAGS, "rename a service",
      "Nothing restarts. The service keeps its id and its data, and its previous names still resolve. `kith\n"
-     "refs` shows where they are used.\n",
-     "kith rename api orders", kith_rename},
+     "debug refs` shows where they are used.\n",
+     "kith service rename api orders", kith_rename},
     {"batch cancel", "ID", 1, 1, 0,
      "end a batch, or a command with conditions, that is in progress",
      "Its unfinished commands fail. Those that have started are undone, unless the file has\n"
      "`on_failure: stop` or `continue`.\n",
-     "kith batch cancel 01J8ZQ4X5N7M2K9P3R6T0VWXYZ", kith_batch_cancel},
+     "kith change cancel 01J8ZQ4X5N7M2K9P3R6T0VWXYZ", kith_batch_cancel},
     {"batch", "FILE", 1, 1, F(ACK) | F(WAIT), "run a file of commands that depend on each other",
      "The file looks like: commands: [{name: db, apply: db.yaml}, {scale: api, count: 5, after: [db]}]\n"
      "A command starts when those in its `after` are in effect. After a failure everything is undone,\n"
      "unless the file has `on_failure: stop` or `continue`. The batch continues if kith exits or the host\n"
      "that accepted it fails. --wait follows it to the end. See docs/guides/operate/undo-changes.md.\n",
-     "kith batch release.yaml --wait", kith_batch},
+     "kith change batch release.yaml --wait", kith_batch},
     {"data", "[SERVICE]", 0, 1, F(STACK) | F(REMOVE) | F(ACK),
      "list the data directories of slots, and their hosts",
      "CURRENT marks the data that a slot uses. The others are retained from before the slot continued\n"
      "without them. --remove LINEAGE deletes such data, also on a host that returns within 30 days.\n",
-     "kith data db", kith_data},
+     "kith instance data db", kith_data},
     {"move", "SERVICE[/SLOT] [HOST]", 1, 2, F(STACK) | F(EMPTY) | F(ACK) | F(WAIT),
      "move a slot and its data to another host",
      "The default HOST is the one with the most free capacity. The data are copied while the service runs,\n"
-     "and again after it has stopped. After a failure the slot stays where it is; `kith data SERVICE`\n"
-     "shows the progress and the reason. If its host is permanently lost, --empty starts the slot\n"
+     "and again after it has stopped. After a failure the slot stays where it is; `kith instance data\n"
+     "SERVICE` shows the progress and the reason. If its host is permanently lost, --empty starts the slot\n"
      "elsewhere without its data.\n",
-     "kith move db/0 web2 --wait", kith_move},
+     "kith instance move db/0 web2 --wait", kith_move},
     {"drain", "HOST", 1, 1, F(ACK) | F(WAIT), "move all services and their data off a host",
-     "Nothing is placed on the host until `kith undrain HOST`. Services with `count: every` stay, and so\n"
-     "do those that fit on no other host. `kith commands ID` shows when the drain has finished.\n",
-     "kith drain web2 --wait", kith_drain},
+     "Nothing is placed on the host until `kith host undrain HOST`. Services with `count: every` stay, and\n"
+     "so do those that fit on no other host. `kith change show ID` shows when the drain has finished.\n",
+     "kith host drain web2 --wait", kith_drain},
     {"rebalance", "", 0, 0, F(ACK), "move instances off busy hosts now",
      "It moves one instance at a time. It leaves out unhealthy services, waits for a host that is down,\n"
      "and names both. Instances with persistent data or the strategy `pack` stay. Kith also rebalances\n"
      "automatically, at most three times an hour.\n"
-     "It then makes the automatic moves of `kith advise --placement`.\n",
-     "kith rebalance", kith_rebalance},
+     "It then makes the automatic moves of `kith metrics advise --placement`.\n",
+     "kith cluster rebalance", kith_rebalance},
     {"undrain", "HOST", 1, 1, F(ACK) | F(WAIT), "allow services on a drained host again", NULL,
-     "kith undrain web2", kith_undrain},
+     "kith host undrain web2", kith_undrain},
     {"check", "INSTANCE | SERVICE[/SLOT]", 1, 1, F(STACK),
      "run the health checks of a service or instance now",
      "The results count as any others do, towards the thresholds `pass` and `fail`. If a check is already\n"
      "running, the command waits for it, up to its timeout and --timeout (default: 2m). The exit status is\n"
      "1 if a check fails or cannot run, and OUTPUT has the reason.\n",
-     "kith check web/0", kith_check},
+     "kith instance check web/0", kith_check},
     {"health", "[SERVICE[/SLOT] | HOST | INSTANCE]", 0, 1, F(STACK) | F(LIMIT),
      "show the health score of the cluster or a part of it",
      "For an instance it also shows the uptime and the last 100 check results. The table has 10 of them,\n"
      "unless -n is given.\n",
-     "kith health web", kith_health},
+     "kith debug health web", kith_health},
     {"graph versions", "", 0, 0, 0, "list the changes of the dependency graph", NULL,
-     "kith graph versions", kith_graph_versions},
+     "kith debug graph versions", kith_graph_versions},
     {"graph diff", "[FROM [TO]]", 0, 2, 0, "compare two versions of the dependency graph",
-     "FROM and TO are numbers or commands from `kith graph versions`. By default TO is the newest, and\n"
-     "FROM the one before it.\n",
-     "kith graph diff 3 5", kith_graph_diff},
+     "FROM and TO are numbers or commands from `kith debug graph versions`. By default TO is the newest,\n"
+     "and FROM the one before it.\n",
+     "kith debug graph diff 3 5", kith_graph_diff},
     {"graph", "[SERVICE]", 0, 1, F(DOT), "show dependencies and traffic between services",
      "Each service is followed by its dependencies, with their healthy and desired instances. (*) marks\n"
      "one that is expanded elsewhere. With SERVICE it shows only its dependencies and dependents. -o wide\n"
      "prints tables. The measured traffic follows, and ~ marks an estimate.\n",
-     "kith graph web", kith_graph},
+     "kith debug graph web", kith_graph},
     {"impact", "SERVICE | HOST", 1, 1, F(STACK), "show what depends on a service or host",
      "EFFECT is down, stops, waits (it runs, but is excluded from lookups), restarts (when the dependency\n"
      "returns) or degrades.\n",
-     "kith impact db", kith_impact},
+     "kith debug impact db", kith_impact},
     {"commands", "[ID]", 0, 1, F(LIMIT), "list the changes to the cluster, or show one",
-     "The newest are listed first.\n", "kith commands -n 20", kith_commands},
+     "The newest are listed first.\n", "kith change ls -n 20", kith_commands},
     {"conflicts", "", 0, 0, 0, "list the values that concurrent writes have overwritten",
      "Each host that saw a value lose keeps it for a day, or as `kithd --conflicts` says.\n",
-     "kith conflicts", kith_conflicts},
+     "kith change conflicts", kith_conflicts},
     {"undo", "COMMAND | CONFLICT", 1, 1, F(FORCE) | F(ACK) | F(WAIT),
      "revert a command or batch, or restore an overwritten value",
-     "Take the id from `kith commands`, `kith blame service` or `kith conflicts`. The undo is a new\n"
+     "Take the id from `kith change ls`, `kith service blame` or `kith change conflicts`. The undo is a new\n"
      "command, which can be undone too. What has changed again since is reverted only with --force.\n"
      "Restarts, moves and the deletion of data cannot be undone.\n",
-     "kith undo 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_undo},
+     "kith change undo 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_undo},
     {"blame service", "NAME", 1, 1, F(STACK) | F(LIMIT), "show who changed a service, and why",
      "It lists, oldest first, the commands of users, autoscaling and auto-remediation, the rollbacks, and\n"
      "the slots that changed hosts. BECAUSE OF is the chain of commands that caused a change. -o wide has\n"
      "the id of the first.\n",
-     "kith blame service web", kith_blame},
+     "kith service blame web", kith_blame},
     {"refs", "[SERVICE]", 0, 1, 0, "list the references between services",
      "STATE is resolved, renamed (the name is a previous one of that service) or missing (no such service\n"
      "exists yet).\n",
-     "kith refs web", kith_refs},
+     "kith debug refs web", kith_refs},
     {"registry stale", "", 0, 0, 0, "list the unused rows of the cluster state", NULL,
-     "kith registry stale", kith_registry_stale},
+     "kith cluster state stale", kith_registry_stale},
     {"registry collect", "", 0, 0, F(ACK), "delete old rows that nothing refers to",
-     "It deletes the old versions, previous names and remains of removed services that `kith registry\n"
+     "It deletes the old versions, previous names and remains of removed services that `kith cluster state\n"
      "stale` lists. It never deletes a service, its data or a key.\n",
-     "kith registry collect", kith_registry_collect},
+     "kith cluster state collect", kith_registry_collect},
     {"registry migrate", "", 0, 0, F(ACK) | F(WAIT), "replace previous service names in references",
-     "`kith refs` shows these references as renamed. Each affected service gets a new version, and\n"
-     "restarts if the name is in one of its variables. `kith undo` reverts that.\n",
-     "kith registry migrate --wait", kith_registry_migrate},
+     "`kith debug refs` shows these references as renamed. Each affected service gets a new version, and\n"
+     "restarts if the name is in one of its variables. `kith change undo` reverts that.\n",
+     "kith cluster state migrate --wait", kith_registry_migrate},
     {"registry", "", 0, 0, 0, "count the rows in each table of the cluster state", NULL,
-     "kith registry", kith_registry},
+     "kith cluster state", kith_registry},
     {"why", "INSTANCE | SERVICE[/SLOT]", 1, 1, F(STACK),
      "explain the state and the placement of an instance", NULL, "kith why web", kith_why},
     {"alerts ack", "ID", 1, 1, F(BY), "acknowledge an alert, which stops its notifications",
@@ -378,24 +380,25 @@ static const struct verb verbs[] = {
     {"eviction on", "", 0, 0, 0, "evict containers without data that fill a disk",
      "Such a container is killed, and its writable layer is deleted. It restarts on the same host, after\n"
      "a delay. This is the default in new clusters. See docs/guides/operate/memory-and-disk.md.\n",
-     "kith eviction on", kith_eviction_on},
+     "kith cluster eviction on", kith_eviction_on},
     {"eviction off", "", 0, 0, 0, "report containers that fill a disk, and let them run", NULL,
-     "kith eviction off", kith_eviction_off},
+     "kith cluster eviction off", kith_eviction_off},
     {"eviction", "", 0, 0, 0, "show whether containers that fill a disk are evicted", NULL,
-     "kith eviction", kith_eviction},
-    {"heal on", "", 0, 0, 0, "turn auto-remediation on", NULL, "kith heal on", kith_heal_on},
+     "kith cluster eviction", kith_eviction},
+    {"heal on", "", 0, 0, 0, "turn auto-remediation on", NULL, "kith cluster heal on",
+     kith_heal_on},
     {"heal off", "", 0, 0, 0, "turn auto-remediation off, and keep its workflows", NULL,
-     "kith heal off", kith_heal_off},
+     "kith cluster heal off", kith_heal_off},
     {"heal flows", "[FILE]", 0, 1, F(FILE), "show or replace the remediation workflows",
      "FILE replaces the workflows that were set before, on all hosts. The built-in ones stay. --file\n"
      "prints all of them, in a form that can be edited and set again. See\n"
      "docs/guides/operate/auto-remediation.md.\n",
-     "kith heal flows flows.yaml", kith_heal_flows},
+     "kith cluster heal flows flows.yaml", kith_heal_flows},
     {"heal validate", "FILE", 1, 1, 0, "check a file of remediation workflows, without a cluster",
-     NULL, "kith heal validate flows.yaml", kith_heal_validate},
+     NULL, "kith cluster heal validate flows.yaml", kith_heal_validate},
     {"heal", "", 0, 0, F(ALL), "list the running and the failed remediations",
-     "--all adds those that have succeeded in the last week, with every step.\n", "kith heal --all",
-     kith_heal},
+     "--all adds those that have succeeded in the last week, with every step.\n",
+     "kith cluster heal --all", kith_heal},
     {"flag list", "", 0, 0, F(FILE), "list the feature flags and their rollouts",
      "--file prints them as input for `kith flag apply`.\n", "kith flag ls", kith_flag_show},
     {"flag show", "NAME", 1, 1, F(FILE), "show a feature flag with its rules and reports", NULL,
@@ -437,18 +440,18 @@ static const struct verb verbs[] = {
     {"why-not", "SERVICE HOST | SERVICE@CLUSTER", 1, 2, F(STACK),
      "explain why a service does not run on a host",
      "With SERVICE@CLUSTER it explains why a service of another cluster is not found.\n",
-     "kith why-not db web2", kith_why_not},
+     "kith debug why-not db web2", kith_why_not},
     {"what-if", "--lose HOST... | --apply FILE|DIRECTORY...", 1, ARGS_WORDS_MAX, F(LOSE) | F(APPLY),
      "simulate the loss of hosts, or a new service file",
      "It changes nothing. It uses the real scheduling rules and the present state, and shows what would be\n"
      "down for lack of data or capacity, and where the rest would start. Among equally good hosts the real\n"
      "choice may differ.\n",
-     "kith what-if --lose web2", kith_what_if},
+     "kith debug what-if --lose web2", kith_what_if},
     {"exposure", "", 0, 0, 0, "show what the loss of each host would cost",
      "For each host it shows how many slots would start elsewhere, and which would be down. For each\n"
      "volume and data directory it shows the age of the newest standby copy and of the last backup. Later\n"
      "writes would be lost.\n",
-     "kith exposure", kith_exposure},
+     "kith debug exposure", kith_exposure},
     {"events", "", 0, 0, F(FOLLOW) | F(LIMIT), "list the events that the responding host has seen",
      NULL, "kith events --follow", kith_events},
     {"logs", "[SERVICE[/SLOT]... | INSTANCE | STACK]", 0, ARGS_WORDS_MAX,
@@ -487,39 +490,40 @@ static const struct verb verbs[] = {
      "It samples all named instances concurrently, for 10s or --for, and names their bottlenecks. kithd\n"
      "stands for the daemon. --out FILE.html writes flame graphs, and --out FILE.folded the stacks for\n"
      "other tools. See docs/add-ons/profiler.md.\n",
-     "kith profile web --out web.html", kith_profile},
+     "kith debug profile web --out web.html", kith_profile},
     {"publish", "TOPIC [PAYLOAD | -]", 1, 2, F(PRIORITY) | F(LINES),
      "send a message to the subscribers of a topic",
      "A topic consists of words separated by . or /. The payload has at most 64 KiB, and - reads it from\n"
      "standard input. Delivery is at most once, and only to present subscribers. A host sends up to 10,000\n"
      "messages or 4 MiB a second. Beyond that it drops messages, and the exit status is 1.\n",
-     "kith publish deploy.eu.web 'v7 is out'", kith_publish},
+     "kith topic publish deploy.eu.web 'v7 is out'", kith_publish},
     {"subscribe", "PATTERN...", 1, 16, F(MESSAGES), "print the messages of topics as they arrive",
      "In a pattern * matches one word, and # any number of words. The command exits after --count\n"
      "messages, after --timeout, or on Ctrl-C. The exit status is 1 if fewer than --count have arrived by\n"
      "the timeout. -o json prints one object on each line.\n",
-     "kith subscribe 'deploy.#'", kith_subscribe},
+     "kith topic subscribe 'deploy.#'", kith_subscribe},
     {"backup", "FILE", 1, 1, F(DOWNLOAD), "save the cluster state to a file",
-     "The daemon writes the file on its own host, and keeps running. `kith setup --restore` reads it.\n"
+     "The daemon writes the file on its own host, and keeps running. `kith cluster restore` reads it.\n"
      "The file has no volumes or data directories: see `kith backups`.\n",
-     "kith backup /var/backups/kith.state", kith_backup},
+     "kith cluster backup /var/backups/kith.state", kith_backup},
     {"join", "ADDR", 1, 1, 0, "contact another host as a seed", "ADDR is HOST[:PORT].\n",
-     "kith join 10.0.0.2", kith_join},
+     "kith host join 10.0.0.2", kith_join},
     {"leave", "", 0, 0, 0, "take this host out of the cluster, and stop its daemon",
-     "Other hosts take over its services, and its instances stop.\n", "kith leave", kith_leave},
+     "Other hosts take over its services, and its instances stop.\n", "kith host leave",
+     kith_leave},
     {"forget", "HOST", 1, 1, F(REVOKE) | F(ACK), "remove a dead host permanently",
      "If the host returns anyway, it sets its cluster state aside and joins as a new host. Forgetting one\n"
      "of three or more voters needs a live majority of them, except with --revoke.\n",
-     "kith forget web3", kith_forget},
+     "kith host rm web3", kith_forget},
     {"voters reset", "", 0, 0, F(FORCE), "restore quorum after a majority is permanently lost",
      "The live hosts become the voters. Without --force it changes nothing, and prints the new voters and\n"
      "the risks. If the missing voters still run, there are two majorities afterwards. Writes that only\n"
      "they have are lost. `kith members -o wide` lists the voters.\n",
-     "kith voters reset --force", kith_voters_reset},
+     "kith cluster voters reset --force", kith_voters_reset},
     {"cluster init", "", 0, 0, F(NAME) | F(FORCE),
      "create the keys of a new cluster and its operator",
      "It needs no cluster, and writes to the operator's directory. Next, create a token for the first\n"
-     "hosts with `kith join-token create --founder --seed ADDR`. Back the directory up and keep it secret:\n"
+     "hosts with `kith cluster join-token --founder --seed ADDR`. Back the directory up and keep it secret:\n"
      "its keys can admit anyone to the cluster.\n",
      "kith cluster init --name ada", kith_cluster_init},
     {"setup", "[USER@HOST... | TOKEN]", 0, CONTEXTS_HOSTS_MAX,
@@ -531,9 +535,14 @@ static const struct verb verbs[] = {
      "Without USER@HOST, run it as root on a host with Kith installed. Without a token it creates a\n"
      "cluster, and prints the command for further hosts. It writes /etc/kith/kithd.yaml. In an existing\n"
      "one it changes only the addresses and the proxy.\n"
-     "--restore FILE starts a lost cluster again from a `kith backup` file and its cluster.keys. Hosts\n"
-     "take over the data of former hosts that they find in /var/lib/kith.\n",
+     "--restore FILE does the same as `kith cluster restore FILE`.\n",
      "kith setup root@web1 root@web2 root@web3", kith_setup},
+    {"cluster restore", "FILE [USER@HOST...]", 1, 1 + CONTEXTS_HOSTS_MAX,
+     FLAGS_SETUP | F(NAME) | F(FORCE), "start a lost cluster again from a backup of its state",
+     "FILE is from `kith cluster backup`, and the cluster's cluster.keys is needed too. The hosts are set\n"
+     "up as by `kith setup`, and take over the data of former hosts that they find in /var/lib/kith.\n"
+     "To restore the data of services, use `kith restore`.\n",
+     "kith cluster restore kith.backup root@web1 root@web2 root@web3", kith_cluster_restore},
     {"remote", "STEP", 1, 1, 0, "run a step that another machine's kith requests over ssh", NULL,
      NULL, kith_remote},
     {"completion", "bash|zsh|fish", 1, 1, 0, "print a shell completion script", NULL,

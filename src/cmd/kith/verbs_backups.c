@@ -1,4 +1,4 @@
-/* `kith backups`, `kith restore` and `kith operations`. */
+/* `kith backups`, `kith restore` and `kith cluster operations`. */
 #include "client/admin/backup_password.h"
 #include "client/admin/recovery.h"
 #include "client/connection/wait.h"
@@ -439,7 +439,7 @@ static const struct verb verbs[] = {
      "start services that wait for a restore",
      "After `kith deploy --restore` or `kith restore --lost` has failed, they start on the data that they\n"
      "have, which may be empty.\n",
-     "kith backups release -p shop", cmd_backups_release},
+     "kith instance skip-restore -p shop", cmd_backups_release},
     {"backups rotate", "", 0, 0, F(PASSWORD_SECRET),
      "replace a backup password in all its repositories",
      "It also replaces the secret and the file backup-password, or NAME.backup-password for another secret.\n"
@@ -466,18 +466,18 @@ static const struct verb verbs[] = {
      "With --drill the service is left alone. The backup is restored into an isolated scratch container,\n"
      "which is removed afterwards. The exit status is 0 only if that passes the service's health check,\n"
      "within 5m or --timeout. With only -p, the drill restores a copy of the whole stack. Ctrl-C cancels a\n"
-     "drill. A restore continues without this command, and `kith operations` shows one with --all, --lost\n"
-     "or --drill.\n",
+     "drill. A restore continues without this command, and `kith cluster operations` shows one with --all,\n"
+     "--lost or --drill.\n",
      "kith restore -p staging db --from production-db --at '2026-12-24 18:00'", cmd_restore},
     {"operations cancel", "ID", 1, 1, 0,
      "cancel a restore, a drill, a clone, a rehearsal or reboots",
      "Its temporary services, volumes and snapshots are removed. A slot whose restore has begun completes\n"
      "it, and restored data stay. If the operation has ended, `kith status` stops reporting it.\n",
-     "kith operations cancel 01JGF3V9Q8ZK4T7M2XW5B6N0RC", cmd_operations_cancel},
+     "kith cluster operations cancel 01JGF3V9Q8ZK4T7M2XW5B6N0RC", cmd_operations_cancel},
     {"operations", "[ID]", 0, 1, 0, "list restores, drills, clones, rehearsals and reboots",
      "The cluster finishes these without the command that has started them. With an ID, it also prints\n"
      "the log of that operation.\n",
-     "kith operations", cmd_operations},
+     "kith cluster operations", cmd_operations},
 };
 
 const struct verb_table verbs_of_backups = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -1,4 +1,4 @@
-/* `kith firewall`. */
+/* `kith cluster firewall`. */
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/verbs.h"
 #include "core/wire/gen/firewall.h"
@@ -50,17 +50,17 @@ static const struct verb verbs[] = {
      "close the cluster's ports to all but the members and these ranges",
      "Name the addresses or CIDR ranges from which you or CI use `kith -a HOST`. ssh is not affected.\n"
      "The ranges replace the previous ones, and `none` removes those. It also ends all openings.\n",
-     "kith firewall on 198.51.100.0/24", cmd_firewall_on},
+     "kith cluster firewall on 198.51.100.0/24", cmd_firewall_on},
     {"firewall open", "[RANGE...]", 0, PUT_FIREWALL_RANGES_MAX_ITEMS, F(FOR) | F(ACK),
      "admit these ranges, or everyone, for a limited time",
      "Run it before a host joins by hand; `kith setup USER@HOST` does so itself. The opening lasts for\n"
      "15m or --for, at most 24h.\n",
-     "kith firewall open 203.0.113.7 --for 10m", cmd_firewall_open},
+     "kith cluster firewall open 203.0.113.7 --for 10m", cmd_firewall_open},
     {"firewall off", "", 0, 0, F(ACK), "open the cluster's ports to everyone again",
      "It needs no majority, so it also works on a host that is cut off. The allowed ranges are kept.\n",
-     "kith firewall off", cmd_firewall_off},
-    {"firewall", "", 0, 0, 0, "show who may connect to the cluster's ports", NULL, "kith firewall",
-     cmd_firewall},
+     "kith cluster firewall off", cmd_firewall_off},
+    {"firewall", "", 0, 0, 0, "show who may connect to the cluster's ports", NULL,
+     "kith cluster firewall", cmd_firewall},
 };
 
 const struct verb_table verbs_of_firewall = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -169,9 +169,9 @@ static const struct verb verbs[] = {
      cmd_ingress_dns},
     {"ingress address", "ADDRESS", 1, 1, F(INTERFACE) | F(HOOK) | F(SECRET),
      "keep a floating address on one healthy ingress host",
-     "Creates a service, kith-address-ADDRESS, that holds the address under a lease. `kith instances`\n"
-     "shows its host, and `kith rm` releases the address. Without --hook the hosts must share a network,\n"
-     "and it is announced by ARP.\n",
+     "Creates a service, kith-address-ADDRESS, that holds the address under a lease. `kith instance ls`\n"
+     "shows its host, and `kith service rm` releases the address. Without --hook the hosts must share a\n"
+     "network, and it is announced by ARP.\n",
      "kith ingress address 192.0.2.10", cmd_ingress_address},
     {"ingress set", "", 0, 0, F(HOSTS) | F(TRUSTED_PROXIES) | F(HTTP_PORT) | F(HTTPS_PORT) | F(ACK),
      "choose the ingress hosts, their ports and the trusted proxies",

@@ -146,6 +146,7 @@ int kith_end_session(struct kith *k)
     struct end_session request;
 
     if (ulid_parse(&request.id, id) != 0)
-        return kith_usage(k, "%s is not a session ID: `kith sessions` lists them", kith_word(k, 0));
+        return kith_usage(k, "%s is not a session ID: `kith kv session ls` lists them",
+                          kith_word(k, 0));
     return cli_request_show(k, WIRE_END_SESSION, &request, WIRE_SESSION_RESPONSE, VIEW_ONE);
 }

@@ -1,4 +1,4 @@
-/* `kith reboot`. */
+/* `kith host reboot`. */
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
@@ -67,14 +67,14 @@ static const struct verb verbs[] = {
      "reboot while it has the file /run/reboot-required. No host begins after the window has closed.\n"
      "--allow-downtime covers the services that would be down now, and no later ones. `kith status` shows\n"
      "when the window opens next.\n",
-     "kith reboot window '0 3 * * sun'", cmd_reboot_window},
+     "kith host reboot window '0 3 * * sun'", cmd_reboot_window},
     {"reboot", "[HOST...]", 0, ARGS_WORDS_MAX, F(ALL) | F(DRY_RUN) | F(DETACH),
      "reboot hosts one at a time",
      "By default these are the hosts that need a reboot. Each leaves DNS, waits until its records have\n"
      "expired, hands its instances and data over, and reboots. The next one follows once the cluster has\n"
      "recovered. Each wait is limited to 15m or --timeout, and then the round stops with an alert. It\n"
-     "continues without this command: `kith operations` shows it, and can cancel it.\n",
-     "kith reboot --all", cmd_reboot},
+     "continues without this command: `kith cluster operations` shows it, and can cancel it.\n",
+     "kith host reboot --all", cmd_reboot},
 };
 
 const struct verb_table verbs_of_reboots = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -273,15 +273,15 @@ static const struct verb verbs[] = {
      "release the new images of a stack's tags on a schedule",
      "SCHEDULE is an interval, or a crontab line in UTC. With services, only their images are updated.\n"
      "A failed update is rolled back, and its digest is skipped. `kith status` shows the last result.\n",
-     "kith auto-update on -p shop 6h", kith_auto_update},
+     "kith release auto-update on -p shop 6h", kith_auto_update},
     {"auto-update off", "", 0, 0, COMPOSE_FLAGS, "end the scheduled image updates of a stack", NULL,
-     "kith auto-update off -p shop", kith_auto_update},
+     "kith release auto-update off -p shop", kith_auto_update},
     {"push", "IMAGE", 1, 1, F(STACK) | F(SERVICE) | F(AS) | F(BUILDER) | F(UNTAG),
      "send a local image to the cluster, without a registry",
      "IMAGE is an image of docker, podman or buildah, oci:PATH[:NAME], or docker-archive:PATH[:NAME]. Only\n"
      "missing layers are sent. Services that name the image get it with their next deploy or apply. With\n"
      "-p it belongs to that stack, with --service to that service, and otherwise to the whole cluster.\n",
-     "kith push -p shop shop-web:latest", kith_push},
+     "kith images push -p shop shop-web:latest", kith_push},
     {"stacks", "", 0, 0, 0, "list the stacks", NULL, "kith stacks", kith_stacks},
     {"ps", "[STACK]", 0, 1, COMPOSE_FLAGS,
      "list a stack's services with image, state, hosts and ports",

@@ -1,4 +1,4 @@
-/* `kith telemetry`. */
+/* `kith cluster telemetry`. */
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
@@ -173,12 +173,13 @@ static const struct verb verbs[] = {
      "/v1/traces is appended to --endpoint URL, but not to --endpoint SIGNAL=URL. --secret HEADER=NAME\n"
      "takes a header's value from a secret. The value off removes an endpoint or the CA certificate, and\n"
      "--header NAME= removes a header.\n",
-     "kith telemetry set --endpoint http://collector:4318 --metrics 30s --traces 10%",
+     "kith cluster telemetry set --endpoint http://collector:4318 --metrics 30s --traces 10%",
      cmd_telemetry_set},
     {"telemetry off", "", 0, 0, 0, "stop all exports, and remove their settings", NULL,
-     "kith telemetry off", cmd_telemetry_off},
+     "kith cluster telemetry off", cmd_telemetry_off},
     {"telemetry", "", 0, 0, 0, "show where logs, metrics and traces go, and whether that works",
-     "The counts of other hosts are up to 5 minutes old.\n", "kith telemetry", cmd_telemetry},
+     "The counts of other hosts are up to 5 minutes old.\n", "kith cluster telemetry",
+     cmd_telemetry},
 };
 
 const struct verb_table verbs_of_telemetry = {verbs, sizeof(verbs) / sizeof(*verbs)};

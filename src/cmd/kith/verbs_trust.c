@@ -3,7 +3,7 @@
 #include "cmd/kith/verbs.h"
 
 static const struct verb verbs[] = {
-    {"bridges", "", 0, 0, 0, "list the bridges to other clusters", NULL, "kith bridges",
+    {"bridges", "", 0, 0, 0, "list the bridges to other clusters", NULL, "kith bridge ls",
      kith_bridges},
     {"bridge new", "NAME", 1, 1, F(EXPORT) | F(GATEWAY) | F(EXPIRES) | F(OUT) | F(FORCE),
      "create a token with which another cluster can peer",
@@ -32,7 +32,7 @@ static const struct verb verbs[] = {
     {"residency", "[FILE]", 0, 1, 0, "show or replace the data residency rules",
      "FILE replaces all rules, an empty one removes them, and - reads standard input. A rule overrides\n"
      "every --export, and what it forbids is withdrawn. `kith bridge NAME -o yaml` shows what is withheld.\n",
-     "kith residency residency.yaml", kith_residency},
+     "kith cluster residency residency.yaml", kith_residency},
     {"cluster place", "PLACE", 1, 1, 0, "declare where this cluster is located",
      "The place is signed with the cluster's keys from the operator's directory, so other clusters can\n"
      "rely on it.\n",
@@ -40,37 +40,37 @@ static const struct verb verbs[] = {
     {"standby new", "NAME CLUSTER", 2, 2,
      F(SERVICES) | F(KEYS) | F(QUEUES) | F(ROLES) | F(AUTO) | F(EVERY) | F(DEFINITIONS_ONLY),
      "create a realm that can fail over to another cluster",
-     "A realm is a group of services, keys, queues and roles. The other cluster has to run `kith standby\n"
+     "A realm is a group of services, keys, queues and roles. The other cluster has to run `kith realm\n"
      "accept`. It then keeps a copy, which cannot be started or changed there.\n"
      "--services 'STACK-*' includes a whole stack, with its volumes, images, files, variables, releases and\n"
      "certificates. Repeat the command to change the realm. In one that copies only definitions, --every\n"
      "adds the rest.\n",
-     "kith standby create shop us --services 'shop-*'", kith_standby_new},
+     "kith realm create shop us --services 'shop-*'", kith_standby_new},
     {"standby accept", "NAME CLUSTER", 2, 2, 0, "become the standby of another cluster's realm",
      "That cluster decides what runs here after a takeover, and what the realm's roles allow here. Accept\n"
      "only a cluster that you trust with that.\n",
-     "kith standby accept shop eu", kith_standby_accept},
+     "kith realm accept shop eu", kith_standby_accept},
     {"standby rm", "NAME", 1, 1, 0, "stop replicating a realm",
      "Run it in both clusters. The active side keeps running. The copy stays, with its services stopped.\n",
-     "kith standby rm shop", kith_standby_rm},
+     "kith realm rm shop", kith_standby_rm},
     {"standby", "[NAME]", 0, 1, 0, "list the realms that fail over between clusters",
      "STATE is this cluster's role: active, standby, asked (to take over), stopping, fetching (the last\n"
      "writes), outvoted (stopped without a majority) or offered.\n"
      "EQUAL says whether both clusters have the same contents, and SINCE for how long.\n",
-     "kith standby shop", kith_standby},
+     "kith realm ls", kith_standby},
     {"takeover", "NAME", 1, 1, F(LOST) | F(DRILL) | F(FORCE) | F(WAIT),
      "fail a realm over to this cluster",
      "The other cluster stops first, and nothing is lost. --lost does not wait for it. If it is still\n"
-     "running, it stops when it learns of the takeover, and its `kith conflicts` lists what it has written\n"
-     "meanwhile. A takeover is refused while `kith verify` lists something as missing. With --force,\n"
-     "missing volumes start empty.\n"
+     "running, it stops when it learns of the takeover, and its `kith change conflicts` lists what it has\n"
+     "written meanwhile. A takeover is refused while `kith realm verify` lists something as missing. With\n"
+     "--force, missing volumes start empty.\n"
      "--drill takes nothing over. The services run as drill-NAME on clones of the volumes, and\n"
-     "`kith standby -o wide` shows how long they took to become healthy.\n",
-     "kith takeover shop --wait", kith_takeover},
+     "`kith realm ls -o wide` shows how long they took to become healthy.\n",
+     "kith realm takeover shop --wait", kith_takeover},
     {"verify", "NAME", 1, 1, 0, "check that the standby cluster could take a realm over",
      "It lists what is missing there. DATA AGE is that of the oldest copy of a volume. The exit status is 0\n"
      "if both clusters have the same definitions, and nothing is missing.\n",
-     "kith verify shop", kith_verify},
+     "kith realm verify shop", kith_verify},
     {"login", "[FILE | - | URL [ISSUER]]", 0, 2, 0, "log in with a token or by single sign-on",
      "The token is prompted for, or read from FILE or standard input, and is stored in the operator's\n"
      "directory. With a host's URL you log in with your browser. $KITH_TOKEN overrides the stored token,\n"
@@ -78,25 +78,26 @@ static const struct verb verbs[] = {
      "kith login ci.token", kith_login},
     {"logout", "", 0, 0, F(REVOKE), "delete the stored token",
      "With --revoke the cluster revokes it too.\n", "kith logout --revoke", kith_logout},
-    {"whoami", "", 0, 0, 0, "show your identity and permissions", NULL, "kith whoami", kith_whoami},
+    {"whoami", "", 0, 0, 0, "show your identity and permissions", NULL, "kith auth whoami",
+     kith_whoami},
     {"can", "[WHO] PERMISSION OBJECT", 2, 3, 0,
      "check a permission, and show the rule that decides",
      "WHO is the name or accessor of a token, a role, or bridge:NAME for another cluster. The default is\n"
      "you. PERMISSION is see, read, write, run or grant. A * at the end of OBJECT matches any rest. The\n"
      "exit status is 0 if it is allowed, and 1 if not.\n",
      "kith can ci write key:shop/cart", kith_can},
-    {"role list", "", 0, 0, 0, "list the roles and their rules", NULL, "kith role ls",
+    {"role list", "", 0, 0, 0, "list the roles and their rules", NULL, "kith auth role ls",
      kith_role_list},
     {"role show", "NAME", 1, 1, 0, "print a role as a file", NULL,
-     "kith role show shop > shop.role.yaml", kith_role_show},
+     "kith auth role show shop > shop.role.yaml", kith_role_show},
     {"role apply", "FILE", 1, 1, F(FORCE) | F(ACK), "create or update the roles of a file",
      "The file looks like: {role: shop, rules: [{may: run, on: \"service:shop-*\"}, {deny:\n"
      "\"key:shop/payment\"}]}\n"
      "Either all roles are applied, or none. A change after which no token has the permission `grant`\n"
      "needs --force. See docs/guides/secure/rbac.md.\n",
-     "kith role apply shop.role.yaml", kith_role_apply},
+     "kith auth role apply shop.role.yaml", kith_role_apply},
     {"role rm", "NAME", 1, 1, F(FORCE) | F(ACK), "remove a role, also from its holders", NULL,
-     "kith role rm shop", kith_role_rm},
+     "kith auth role rm shop", kith_role_rm},
     {"token create", "NAME", 1, 1, F(ROLE) | F(EXPIRES) | F(OUT) | F(FORCE) | F(ACK),
      "create an API token with the permissions of roles",
      "The token works on any host, for `kith login`, $KITH_TOKEN, HTTP and the dashboard. It expires after\n"
@@ -113,11 +114,11 @@ static const struct verb verbs[] = {
     {"issuer apply", "FILE", 1, 1, F(ACK), "set up single sign-on with OpenID Connect",
      "The issuer's keys are fetched now, and hosts refresh them when people log in. See\n"
      "docs/guides/secure/oidc.md.\n",
-     "kith issuer apply issuer.yaml", kith_issuer_apply},
-    {"issuer list", "", 0, 0, 0, "list the OpenID Connect issuers", NULL, "kith issuer ls",
+     "kith auth issuer apply issuer.yaml", kith_issuer_apply},
+    {"issuer list", "", 0, 0, 0, "list the OpenID Connect issuers", NULL, "kith auth issuer ls",
      kith_issuer_list},
     {"issuer rm", "NAME", 1, 1, F(ACK), "remove an issuer, and revoke its tokens", NULL,
-     "kith issuer rm company", kith_issuer_rm},
+     "kith auth issuer rm company", kith_issuer_rm},
     {"audit on", "", 0, 0, F(SIZE) | F(AGE) | F(ALL) | F(ACK),
      "log every change and denial, on all hosts",
      "Each host keeps its own log: 1GiB for 90d, unless --size and --age say otherwise. --all also logs\n"
@@ -157,16 +158,16 @@ static const struct verb verbs[] = {
      "create a join token for a host or a person",
      "It needs no cluster, but the directory that `kith cluster init` has written. Keep the token secret:\n"
      "until it expires, anyone can use it to get what it grants. A host uses it with `kithd --token FILE`,\n"
-     "and a person with `kith key create FILE`.\n",
-     "kith join-token create --seed 10.0.0.1 --out join.token", kith_token_new},
+     "and a person with `kith auth key create FILE`.\n",
+     "kith cluster join-token --seed 10.0.0.1 --out join.token", kith_token_new},
     {"key new", "TOKENFILE", 1, 1, F(NAME) | F(FORCE), "create your own key from a join token",
      "It needs no cluster. It writes operator.key into the operator's directory, and `kith -a ADDR` uses\n"
      "that from then on.\n",
-     "kith key create ada.token", kith_key_new},
+     "kith auth key create ada.token", kith_key_new},
     {"cluster rotate", "", 0, 0, F(ALL) | F(FORCE), "rotate the cluster's keys, without downtime",
      "It needs and changes the directory that `kith cluster init` has written. Hosts get the new keys\n"
      "automatically, also those that are down now. Existing join tokens become invalid. People with their\n"
-     "own key need the file `rotations` from that directory, for `kith key renew`.\n"
+     "own key need the file `rotations` from that directory, for `kith auth key renew`.\n"
      "--all also replaces the keys of bridges and of the message bus, whose servers and users restart.\n"
      "A majority of the hosts must respond, unless you give --force.\n",
      "kith cluster rotate", kith_cluster_rotate},
@@ -176,15 +177,15 @@ static const struct verb verbs[] = {
      "kith cluster recover", kith_cluster_recover},
     {"key list", "", 0, 0, F(ALL), "list the keys of people and applications",
      "A key is listed from its first use with `kith -a HOST`. --all adds revoked keys.\n",
-     "kith key ls", kith_key_list},
+     "kith auth key ls", kith_key_list},
     {"key revoke", "NAME|ID", 1, 1, F(ACK), "revoke a person's key and API tokens",
      "It also revokes the API tokens that NAME has created over ssh. All existing join tokens become\n"
      "invalid, because the person may have any of them. See docs/guides/secure/lost-laptop.md.\n",
-     "kith key revoke ada --ack all", kith_key_revoke},
+     "kith auth key revoke ada --ack all", kith_key_revoke},
     {"cluster keys", "", 0, 0, 0, "list the hosts that lack the latest keys", NULL,
      "kith cluster keys", kith_cluster_keys},
     {"key renew", "FILE", 1, 1, 0, "update your key after a rotation", NULL,
-     "kith key renew rotations", kith_key_renew},
+     "kith auth key renew rotations", kith_key_renew},
 };
 
 const struct verb_table verbs_of_trust = {verbs, sizeof(verbs) / sizeof(*verbs)};

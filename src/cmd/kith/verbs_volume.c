@@ -36,9 +36,9 @@ static const struct verb verbs[] = {
      "Use it when the volume's host is down. The standby with the newest copy, or HOST, takes over the\n"
      "volume and those tied to it, however old its copy is. Writes after that copy are lost. The command\n"
      "prints the copy's age. With --wait, it then also waits until the services are healthy.\n"
-     "A promotion needs a majority of the voters. If that is missing, --force first does `kith voters\n"
-     "reset --force`. Make sure that the missing hosts are off: a host that is only partitioned keeps\n"
-     "writing to the volume.\n"
+     "A promotion needs a majority of the voters. If that is missing, --force first does `kith cluster\n"
+     "voters reset --force`. Make sure that the missing hosts are off: a host that is only partitioned\n"
+     "keeps writing to the volume.\n"
      "A database with data.sync needs --force if that copy may lack commits.\n",
      "kith volume promote shop_db --wait", kith_volume_promote},
     {"volume thaw", "NAME [HOST...]", 1, 1 + MANAGE_DATA_HOSTS_MAX_ITEMS, F(FORCE),
@@ -73,11 +73,11 @@ static const struct verb verbs[] = {
      "again. The previous data are kept as a new snapshot.\n"
      "Retained data replace only NAME, which may be SERVICE/SLOT, and the volumes that `data.together`\n"
      "ties to it. NAME must be on the host that has these data. The previous data are retained too.\n",
-     "kith volume restore shop_db 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_volume_restore},
+     "kith volume revert shop_db 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_volume_restore},
     {"volume retained", "[STACK]", 0, 1, 0, "list the data that Kith has kept aside",
      "REASON is superseded (the volume or slot has continued with other data), failover (they have writes\n"
      "that the standby lacked), restore (a restore has replaced them), or standby (an older snapshot,\n"
-     "which expires). `kith volume restore`, `export` and `discard` take the id.\n",
+     "which expires). `kith volume revert`, `export` and `discard` take the id.\n",
      "kith volume retained shop", kith_volume_retained},
     {"volume export", "NAME|ID", 1, 1, F(OUT),
      "download a volume or retained data as a tar archive",
@@ -88,7 +88,7 @@ static const struct verb verbs[] = {
      "overwritten.\n",
      "kith volume export shop_db --out rows.tar", kith_volume_export},
     {"volume discard", "ID", 1, 1, 0, "delete retained data",
-     "Their host must be up. They are also deleted with their volume, by `kith rm --purge`, and by\n"
+     "Their host must be up. They are also deleted with their volume, by `kith service rm --purge`, and by\n"
      "`kith down --volumes`.\n",
      "kith volume discard 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_volume_discard},
     {"volume adopt", "NAME", 1, 1, 0, "accept the files that are in a volume's place",

@@ -10,6 +10,7 @@ kith_view = static_library(
         'bridge_fields.c',
         'chart.c',
         'column.c',
+        'completion.c',
         'diagnostics.c',
         'failed_checks.c',
         'flag_fields.c',

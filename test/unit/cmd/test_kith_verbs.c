@@ -127,6 +127,25 @@ static void change_requests_carry_the_operation_and_service(void **state)
     stage_deinit(&s);
 }
 
+static void a_subcommand_does_not_capture_the_name_of_a_service(void **state)
+{
+    (void)state;
+    struct stage s;
+    struct get_services asked;
+    struct arena mem = {0};
+
+    stage_init(&s);
+    stage_say(&s, WIRE_CHANGE, WIRE_CHANGED, &changed);
+    changes(&s, "service rollback api", COMMAND_KIND_ROLLBACK);
+    stage_say(&s, WIRE_GET_SERVICES, WIRE_FAILED,
+              &(struct failed){.code = FAIL_CODE_NOT_ALLOWED, .text = bytes_str("not yours")});
+    assert_int_equal(stage_kith(&s, "service rollback"), 1);
+    stage_asked(&s, WIRE_GET_SERVICES, &asked, &mem);
+    assert_true(bytes_equal_str(asked.service, "rollback"));
+    arena_deinit(&mem);
+    stage_deinit(&s);
+}
+
 static void one_refused_change_does_not_stop_the_others(void **state)
 {
     (void)state;
@@ -662,6 +681,7 @@ int main(void)
         cmocka_unit_test(retries_are_bounded),
         cmocka_unit_test(unresponsive_peer_times_out),
         cmocka_unit_test(change_requests_carry_the_operation_and_service),
+        cmocka_unit_test(a_subcommand_does_not_capture_the_name_of_a_service),
         cmocka_unit_test(one_refused_change_does_not_stop_the_others),
         cmocka_unit_test(change_requests_carry_the_ack_level),
         cmocka_unit_test(endpoint_is_registered_and_deregistered),

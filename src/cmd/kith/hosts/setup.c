@@ -119,7 +119,7 @@ static int print_result(struct kith *k, const struct provision *p, kith_time too
         buf_str(
             &k->out,
             "Next, run `kith deploy` in each project, because the backup has no shipped files or built images.\n"
-            "Then `kith rebalance` spreads the replicas, which have started on the first host.\n");
+            "Then `kith cluster rebalance` spreads the replicas, which have started on the first host.\n");
     if (object_is_requested(k)) {
         buf_reset(&k->out);
         object_show(k, json_pack("{s:s, s:s?, s:O, s:f, s:f}", "context", k->context.name,
@@ -245,6 +245,14 @@ int kith_setup(struct kith *k)
     int status = word ? host_setup_join(&s, word) : host_setup_create(&s);
 
     return status == KITH_DONE ? kith_print(k) : status;
+}
+
+int kith_cluster_restore(struct kith *k)
+{
+    k->args.given[FLAG_RESTORE] = true;
+    k->args.text[FLAG_RESTORE] = kith_word(k, 0);
+    args_drop_words(&k->args, 1);
+    return kith_setup(k);
 }
 
 /* ---- `kith remote`, on a host ---- */

@@ -4,6 +4,7 @@
 #include "cmd/kith/kith.h"
 
 int kith_setup(struct kith *k);
+int kith_cluster_restore(struct kith *k);
 int kith_remote(struct kith *k);
 
 #endif
