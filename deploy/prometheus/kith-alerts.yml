@@ -9,7 +9,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not respond on /metrics"
-          description: "Its services keep running without the daemon, but lookups become stale. See `journalctl -u kithd` there, and `kith probe` from another host."
+          description: "Its services keep running without the daemon, but lookups become stale. See `journalctl -u kithd` there, and `kith host probe` from another host."
 
       - alert: KithMembersDead
         expr: max(kith_members{state="dead"}) > 0
@@ -17,7 +17,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} members are dead"
-          description: "`kith members` lists them. Remove a host that will not come back with `kith forget`, so that it no longer counts towards the quorum."
+          description: "`kith members` lists them. Remove a host that will not come back with `kith host rm`, so that it no longer counts towards the quorum."
 
       - alert: KithViewsDiffer
         expr: max(kith_members{state="alive"}) - min(kith_members{state="alive"}) > 0
@@ -25,7 +25,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "hosts disagree about which members are alive, by up to {{ $value }} members"
-          description: "The network is partitioned, or a host reaches only some of the others. `kith probe ADDR ADDR` shows the differences between their views."
+          description: "The network is partitioned, or a host reaches only some of the others. `kith host probe ADDR ADDR` shows the differences between their views."
 
       - alert: KithRowsDiffer
         expr: max(kith_rows) - min(kith_rows) > 0.05 * max(kith_rows)
@@ -69,7 +69,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "instances on {{ $labels.instance }} exited unexpectedly {{ $value }} times in ten minutes"
-          description: "`kith instances` shows which, with their last output; `kith logs` shows their logs."
+          description: "`kith instance ls` shows which, with their last output; `kith logs` shows their logs."
 
       - alert: KithPlacementsChurn
         expr: sum(increase(kith_placements_written_total[10m])) > 10 * count(kith_info)
@@ -125,7 +125,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} volumes are on a host that is down, and have not failed over"
-          description: "`kith exposure` shows the copies and backups that are left. `kith volume promote` continues with a copy."
+          description: "`kith debug exposure` shows the copies and backups that are left. `kith volume promote` continues with a copy."
 
       - alert: KithBackupsFailed
         expr: max(kith_backups_failed) > 0
@@ -236,4 +236,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot export to {{ $labels.sink }}"
-          description: "`kith telemetry` shows the error."
+          description: "`kith cluster telemetry` shows the error."

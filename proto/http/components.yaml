@@ -315,7 +315,7 @@ components:
           description: The host gets no instance that can run elsewhere.
         missing:
           type: boolean
-          description: The host has shut down without `kith leave`, and is expected back.
+          description: The host has shut down without `kith host leave`, and is expected back.
         reboot_required:
           type: boolean
           description: An installed update takes effect only after a reboot.

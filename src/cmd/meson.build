@@ -44,7 +44,7 @@ programs += {'kith-dns': {
     'install': get_option('libexecdir') / 'kith',
 }}
 
-# kithd runs it for `kith profile`, and finds it beside kith-run.
+# kithd runs it for `kith debug profile`, and finds it beside kith-run.
 programs += {'kith-profile': {
     'sources': files('kith-profile/main.c'),
     'deps': [kith_profiler_dep, version_dep],

@@ -1,7 +1,7 @@
 #ifndef KITH_SHELL_COUNTS_H
 #define KITH_SHELL_COUNTS_H
 /*
- * The counters of the daemon's I/O layer (the "shell" around the state machine), for `kith info`: queues by lane
+ * The counters of the daemon's I/O layer (the "shell" around the state machine), for `kith host info`: queues by lane
  * (lane.NAME.queued and so on), connections and refused handshakes (shell.*), and syncs and disk space of the registry
  * (store.*).
  */

@@ -3,7 +3,7 @@
 /*
  * kith-sim --churn: faults of membership on top of partitions, pauses and crashes.
  *
- *     leave      one host is shut down, or runs `kith leave`, and returns
+ *     leave      one host is shut down, or runs `kith host leave`, and returns
  *     shutdown   several hosts are shut down at once, and often return behind a partition
  *     wipe       a host loses its data directory, and starts with either kind of token
  *     forget     a host is isolated and forgotten, and returns

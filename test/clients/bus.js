@@ -1,4 +1,4 @@
-// npm's nats, as its manual has it: node bus.js SERVER FOLDER, with the two files that `kith messages FOLDER` writes.
+// npm's nats, as its manual has it: node bus.js SERVER FOLDER, with the two files that `kith bus credentials FOLDER` writes.
 "use strict";
 const fs = require("fs");
 const { connect, nkeyAuthenticator, StringCodec } = require("nats");

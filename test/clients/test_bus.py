@@ -109,7 +109,7 @@ def devices_and_browsers_speak(cluster):
 
 
 def nothing_is_sent_to_what_is_being_saved(cluster):
-    """While the bus grows a queue has a subject that nobody is to use: `kith send` does not take it for the queue's own."""
+    """While the bus grows a queue has a subject that nobody is to use: `kith bus send` does not take it for the queue's own."""
     peer = cluster.peers[0]
     peer.kith("stream", "new", "PARKED", "kith-grow.PARKED")
     done = cluster.kith("send", "PARKED", "too late", addr=peer.socket, check=False)
@@ -218,7 +218,7 @@ def grow_with_interruptions(cluster, copy):
     """Everybody is told of the folder, no other one is taken, and a stream that is in the way holds up no other."""
     expect_in("when it is told to end", "run the same command again", interrupt(cluster, copy, ".snapshot", signal.SIGTERM))
     for words in (["messages", "grow", copy + "2"], ["send", "mail", "x"], ["send", "mail.x", "x"], ["queue", "new", "fresh"]):
-        says(cluster, 1, "kith messages grow %s (on" % os.path.realpath(copy), *words)
+        says(cluster, 1, "kith bus grow %s (on" % os.path.realpath(copy), *words)
     says(cluster, 0, "is growing", "messages")
     interrupt(cluster, copy, ".restored", signal.SIGKILL)
     says(cluster, 1, "another directory", "messages", "grow", copy + "2")
@@ -240,7 +240,7 @@ def operator(cluster):
 
 
 def one_server_becomes_three(cluster):
-    """`kith messages grow`: every message and what was done with it is there afterwards, also without the first host."""
+    """`kith bus grow`: every message and what was done with it is there afterwards, also without the first host."""
     first, second, third = cluster.peers
     first.kith("queue", "new", "mail")
     for n in range(4):

@@ -1,4 +1,4 @@
-// npm's nats.ws, as its manual has it: node websocket.js URL FOLDER, with the files that `kith messages FOLDER` writes. In a browser,
+// npm's nats.ws, as its manual has it: node websocket.js URL FOLDER, with the files that `kith bus credentials FOLDER` writes. In a browser,
 // which has WebSocket, the authority is known to the browser instead.
 "use strict";
 const fs = require("fs");

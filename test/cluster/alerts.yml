@@ -67,7 +67,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "1 volumes are on a host that is down, and have not failed over"
-              description: "`kith exposure` shows the copies and backups that are left. `kith volume promote` continues with a copy."
+              description: "`kith debug exposure` shows the copies and backups that are left. `kith volume promote` continues with a copy."
       - {eval_time: 8m, alertname: KithVolumesUnavailable, exp_alerts: []}
       - eval_time: 4m
         alertname: KithBackupsFailed
@@ -232,4 +232,4 @@ tests:
           - exp_labels: {severity: warning, instance: a, sink: syslog}
             exp_annotations:
               summary: "a cannot export to syslog"
-              description: "`kith telemetry` shows the error."
+              description: "`kith cluster telemetry` shows the error."

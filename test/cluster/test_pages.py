@@ -36,7 +36,7 @@ def lines_of(page):
     with open(os.path.join(ROOT, page), encoding="utf-8") as f:
         blocks = re.findall(r"(?:^    .*\n)+", f.read(), re.M)
     text = "".join(map(textwrap.dedent, blocks)).replace("\\\n", " ")
-    return [line for line in map(lambda each: each.removeprefix("$ "), text.splitlines()) if re.match(r"curl |kith (?!setup|subscribe)|[A-Z]=", line)]
+    return [line for line in map(lambda each: each.removeprefix("$ "), text.splitlines()) if re.match(r"curl |kith (?!setup|topic subscribe)|[A-Z]=", line)]
 
 
 class Shell:

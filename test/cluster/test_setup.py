@@ -144,7 +144,7 @@ def first_host_loses_its_data(hosts):
     first.kill_daemon()
     first.run("find", "/var/lib/kith", "-mindepth", "1", "-delete")
     done = first.run(os.path.join(BUILD, "kith"), "setup")
-    expect("status", (done.returncode, "kith token new --seed" in done.stderr), (1, True))
+    expect("status", (done.returncode, "kith cluster join-token --seed" in done.stderr), (1, True))
     seed = re.search(r'^bind: "(.*)"', other.run("cat", "/etc/kith/kithd.yaml").stdout, re.M)[1]
     first.kith("token", "new", "--seed", seed, "--out", "/etc/kith/token", "--force")
     first.kill_daemon()

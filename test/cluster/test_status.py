@@ -163,7 +163,7 @@ def lost_hosts_are_found(cluster):
     expect("reachable hosts", doctor(cluster, config)["peers"], "")
     expect("a daemon at a named socket", findings(cluster, "doctor")["peers"], "")
     cluster.peers[2].kill_host()
-    wait("the dead host", lambda: "kith forget h3" in findings(cluster, "status")["hosts"], 30)
+    wait("the dead host", lambda: "kith host rm h3" in findings(cluster, "status")["hosts"], 30)
     expect("the quorum", findings(cluster, "status")["quorum"], "")
     said = doctor(cluster, config)["peers"]
     expect(said, ("port 5488 of h3" in said, "h2" in said), (True, False))

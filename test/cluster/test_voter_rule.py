@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The voter set changes only by its own majority: first starts, reboots, `kith leave`, the override, and upgraded clusters.
+"""The voter set changes only by its own majority: first starts, reboots, `kith host leave`, the override, and upgraded clusters.
 
 The upgrade cases need a build of release 0.2.0 in $KITH_BUILD_0_2_0. `scripts/soak upgrade` provides it.
 """
@@ -110,7 +110,7 @@ def a_wiped_founder_does_not_decide_alone(lab):
 
 
 def leave_gives_up_the_vote(lab):
-    """`kith leave` removes the host from the voter set, down to one voter. Hosts that return get their votes back."""
+    """`kith host leave` removes the host from the voter set, down to one voter. Hosts that return get their votes back."""
     for n, peer in enumerate(lab.peers[:2]):
         peer.kith("leave", timeout=90)
         peer.wait_end(60)  # its socket closes before it unlocks the data directory
@@ -121,13 +121,13 @@ def leave_gives_up_the_vote(lab):
 
 
 def the_override_leads_out(lab):
-    """Two of three hosts are lost. `kith forget` is refused; `kith voters reset` states its risks and does."""
+    """Two of three hosts are lost. `kith host rm` is refused; `kith cluster voters reset` states its risks and does."""
     last = lab.peers[2]
     for peer in lab.peers[:2]:
         peer.kill_host()
     wait_votes([last], 1, 3)
     asked = last.kith("forget", "h2", check=False)
-    expect("forget points to the override", (asked.returncode, "kith voters reset" in asked.stderr), (1, True))
+    expect("forget points to the override", (asked.returncode, "kith cluster voters reset" in asked.stderr), (1, True))
     asked = last.kith("voters", "reset", check=False)
     expect("without --force", (asked.returncode, "second majority" in asked.stderr, votes(last)), (1, True, (1, 3)))
     last.kith("voters", "reset", "--force")
@@ -230,7 +230,7 @@ def no_voter_of_0_2_0_recovers():
         wait_votes(left, 0, 0)
         upgrade(*left)
         lab.wait_alive(60)
-        if "kith voters reset" not in cas(left[0]):
+        if "kith cluster voters reset" not in cas(left[0]):
             raise Failed("the error does not name the way out")
         left[0].kith("voters", "reset", "--force")
         wait_votes(left, 2, 2)

@@ -20,7 +20,7 @@ from world import TIMEOUT_S, Broken, World, now
 CONVERGE_S = 90
 STALL_EFFECT_S = 10  # a failover may follow so long after a stall
 # The commands that a status may recommend, the least destructive first.
-REMEDIES = (r"volume promote [\w./-]+", r"volume promote [\w./-]+ h\d+", r"(?:volume )?move [\w./-]+ --empty", r"forget h\d+")
+REMEDIES = (r"volume promote [\w./-]+", r"volume promote [\w./-]+ h\d+", r"(?:volume|instance) move [\w./-]+ --empty", r"host rm h\d+")
 
 
 def persists(problem: Callable[[], object], seconds: float = CONVERGE_S, interval_s: float = 1) -> str:
@@ -53,7 +53,7 @@ def follow_remedies(world: World) -> None:
             world.emptied = True
         outcome = world.kith(*remedy.split(), may_fail=True)
         if not outcome.ok and persists(lambda: remedy in " ".join(status_problems(world)), 30):
-            world.violate("remedy", remedy.removeprefix("volume ").split()[0], f"kith {remedy}: {outcome.output}\nThe status was: {text}")
+            world.violate("remedy", remedy.split()[1], f"kith {remedy}: {outcome.output}\nThe status was: {text}")
 
 
 def check_incidents(world: World) -> list[Incident]:

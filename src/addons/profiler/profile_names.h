@@ -1,7 +1,7 @@
 #ifndef KITH_PROFILER_PROFILE_NAMES_H
 #define KITH_PROFILER_PROFILE_NAMES_H
 /*
- * A profile, as kith-profile prints it and `kith profile` reads it, is one JSON object:
+ * A profile, as kith-profile prints it and `kith debug profile` reads it, is one JSON object:
  *
  *   method      "perf" or "proc"
  *   figures     integers by name: ms, user_ms, system_ms, queued_ms, busiest_ms (of one thread), major_faults,

@@ -1,9 +1,9 @@
 #ifndef KITH_PROFILER_PROFILE_TARGETS_H
 #define KITH_PROFILER_PROFILE_TARGETS_H
 /*
- * The client's side of `kith profile`. Each host runs kith-profile as it runs a program of `kith exec`, and the client
- * polls all of them until they have exited. This module chooses the targets and collects their output. The caller sends
- * each target's `request`.
+ * The client's side of `kith debug profile`. Each host runs kith-profile as it runs a program of `kith exec`, and the
+ * client polls all of them until they have exited. This module chooses the targets and collects their output. The
+ * caller sends each target's `request`.
  */
 #include "core/wire/gen/client.h"
 #include "core/wire/gen/kinds.h"

@@ -357,9 +357,10 @@ void acl_token_delete(struct exchange *x)
     json_t *body = acl_begin_write(x);
 
     if (body && is_anonymous(x))
-        response_error(x, 400, "bad_request",
-                       "the anonymous token cannot be deleted: `kith role rm anonymous` removes "
-                       "its permissions");
+        response_error(
+            x, 400, "bad_request",
+            "the anonymous token cannot be deleted: `kith auth role rm anonymous` removes "
+            "its permissions");
     else if (body && find_token(x))
         acl_send_request(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){.token = x->match.args[0]},
                          acl_respond_true);

@@ -11,7 +11,7 @@ void consul_refuse_acl(struct exchange *x)
     /* Mimics Consul with ACLs disabled, a response that its clients recognize. */
     response_error(x, 401, "not_allowed",
                    "ACL support disabled for this: Kith has tokens, policies, roles and login, and "
-                   "`kith issuer apply` for auth methods");
+                   "`kith auth issuer apply` for auth methods");
 }
 
 static const struct {

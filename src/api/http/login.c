@@ -116,7 +116,7 @@ static void verify_or_refuse(struct exchange *x, struct login *l, const struct l
     struct issuer_state state = issuer_cache_get(x->hub->issuers, issuer);
     struct bytes problem = describe_fetch_error(l, &state);
     const char *advice =
-        !issuer->refresh ? "; if the issuer has new keys, run `kith issuer apply` again"
+        !issuer->refresh ? "; if the issuer has new keys, run `kith auth issuer apply` again"
         : problem.len    ? format_reason(x, "; this host cannot fetch the issuer's keys: ", problem)
                          : "";
 

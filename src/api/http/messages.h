@@ -1,15 +1,15 @@
 #ifndef KITH_HTTP_MESSAGES_H
 #define KITH_HTTP_MESSAGES_H
 /*
- * Streams of topic messages, like `kith subscribe`. Each is a subscription of the HTTP thread at the peer, renewed
- * while its client is connected. A message is delivered once, and only to connected clients: these streams have no
- * positions.
+ * Streams of topic messages, like `kith topic subscribe`. Each is a subscription of the HTTP thread at the peer,
+ * renewed while its client is connected. A message is delivered once, and only to connected clients: these streams have
+ * no positions.
  *
  * Messages are acknowledged to the peer when the client has read them, so at most the peer's window
  * (core/gossip/topics/listener.h: 1,024 messages or 1 MiB) is held here for a slow client. Further messages queue at
  * the peer. When that queue is full too, the oldest are dropped, and `dropped` reports how many.
  *
- *     message  {"at": ..., "topic": "deploy.eu", "payload": "v2", ...}      as `kith -o json subscribe` prints it
+ *     message  {"at": ..., "topic": "deploy.eu", "payload": "v2", ...}      as `kith topic subscribe` prints JSON
  *     dropped  {"messages": 12}                                             so far
  */
 #include "api/http/http_stream.h"

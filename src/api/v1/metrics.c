@@ -18,7 +18,7 @@
 #define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 #define LANE         "lane."
 
-/* ---- counters of `kith info` ---- */
+/* ---- counters of `kith host info` ---- */
 
 /* Values that can decrease: maxima, and those that docs/reference/metrics.md marks as *now*. */
 static const char *const gauges[] = {
@@ -62,7 +62,7 @@ static const char *const lane_gauges[] = {"connections", "queued", "queued_bytes
 
 struct metric {
     struct bytes family, lane; /* `lane` is the traffic class, or empty */
-    struct bytes name;         /* the name in `kith info` */
+    struct bytes name;         /* the name in `kith host info` */
     bool gauge, micros;
     int64_t value;
     uint32_t position; /* original position, for a stable sort */
@@ -143,7 +143,7 @@ static void write_head(struct buf *out, const struct metric *m)
     if (m->lane.len)
         buf_str(out, "By lane, see docs/reference/metrics.md.\n");
     else
-        buf_printf(out, BYTES_FMT " of kith info, see docs/reference/metrics.md.\n",
+        buf_printf(out, BYTES_FMT " of kith host info, see docs/reference/metrics.md.\n",
                    BYTES_ARG(m->name));
     buf_printf(out, "# TYPE " BYTES_FMT " %s\n", BYTES_ARG(m->family),
                m->gauge ? "gauge" : "counter");

@@ -1,8 +1,9 @@
 #ifndef KITH_NATIVE_METRICS_H
 #define KITH_NATIVE_METRICS_H
 /*
- * GET /metrics: the counters of `kith info` (docs/reference/metrics.md) and of workloads, and the resource usage of
- * this server and process, in the Prometheus text format 0.0.4. Each scrape requests the current values from the peer.
+ * GET /metrics: the counters of `kith host info` (docs/reference/metrics.md) and of workloads, and the resource usage
+ * of this server and process, in the Prometheus text format 0.0.4. Each scrape requests the current values from the
+ * peer.
  *
  * Names are derived by rule, so that they are stable: `gossip.probes_sent` is kith_gossip_probes_sent_total, gauges
  * have no _total, `lane.member.queued` is kith_lane_queued{lane="member"}, and `..._us` is converted to seconds.

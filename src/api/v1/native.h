@@ -27,7 +27,7 @@ void native_messages(struct exchange *x);
 
 /* Requests to the peer. Backquotes mark query parameters and CLI commands. */
 void native_member(struct exchange *x);   /* by id or name */
-void native_metrics(struct exchange *x);  /* the counters of `kith info` */
+void native_metrics(struct exchange *x);  /* the counters of `kith host info` */
 void native_services(struct exchange *x); /* includes externally registered services */
 void native_service(struct exchange *x);
 void native_service_file(struct exchange *x); /* as YAML that can be applied again */
@@ -84,7 +84,7 @@ void native_show_operation(struct exchange *x);
 void native_cancel_operation(struct exchange *x);
 
 /* Batches, references and the registry. */
-void native_batch(struct exchange *x); /* body: a file as for `kith batch` */
+void native_batch(struct exchange *x); /* body: a file as for `kith change batch` */
 void native_cancel_batch(struct exchange *x);
 void native_undo_command(struct exchange *x);
 void native_rename(struct exchange *x);
@@ -102,7 +102,7 @@ const char *native_check_paths(const struct service_file *file);
 
 void native_heal_on(struct exchange *x);
 void native_heal_off(struct exchange *x);
-void native_put_heal_flows(struct exchange *x); /* body: a file as for `kith heal flows` */
+void native_put_heal_flows(struct exchange *x); /* body: a file as for `kith cluster heal flows` */
 void native_check_heal_flows(struct exchange *x);
 void native_deploy(struct exchange *x); /* the body has a Compose file: compose_request.h */
 void native_redeploy(struct exchange *x);

@@ -117,10 +117,10 @@ static int check_users(struct connection *conn, struct bytes secret)
     const struct secret_info *info = secret_client_find(conn, secret, &status);
 
     if (!info || !info->services_n)
-        return status ? status
-                      : kith_failed("no service has the password " BYTES_FMT
-                                    ": see `kith secret list`",
-                                    BYTES_ARG(secret));
+        return status
+                   ? status
+                   : kith_failed("no service has the password " BYTES_FMT ": see `kith secret ls`",
+                                 BYTES_ARG(secret));
     for (uint32_t i = 0; !status && i < info->services_n; i++) {
         const struct services *found = connection_request(
             conn, WIRE_GET_SERVICES, &(struct get_services){.service = info->services[i]},

@@ -238,7 +238,7 @@ static int redeem_token(struct connection *conn, struct bytes text, const char *
     else if (grant.kind == PRINCIPAL_KIND_NODE)
         status = kith_failed(
             "%s is a host's token: give it to kithd with --token; for a user, create one with "
-            "`kith token new --kind operator`",
+            "`kith cluster join-token --kind operator`",
             path);
     else
         status = write_key(conn, &token, &grant, options);

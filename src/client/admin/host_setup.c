@@ -200,7 +200,7 @@ static int start_daemon(const struct host_setup *s, bool joins)
             "the daemon is running, but has not joined a cluster: see %s.\n"
             "If this host has lost its data, give it a token that names a running host, and "
             "restart kithd:\n"
-            "  kith token new --seed ADDR --out " HOST_CONFIG_TOKEN
+            "  kith cluster join-token --seed ADDR --out " HOST_CONFIG_TOKEN
             " --force\nIf no other host is left, stop kithd, remove " HOST_CONFIG_FILE
             " and run `kith setup`",
             log);
@@ -513,8 +513,8 @@ int host_setup_join(const struct host_setup *s, const char *word)
     if (status == KITH_DONE && problem)
         status = kith_failed("%s", token_problem_text(problem));
     if (status == KITH_DONE && grant.kind != PRINCIPAL_KIND_NODE)
-        status =
-            kith_failed("this token is for a user, not for a host: use it with `kith key new`");
+        status = kith_failed(
+            "this token is for a user, not for a host: use it with `kith auth key create`");
     if (status == KITH_DONE && s->backup && !key32_is_zero(&token.ring_secret))
         status = kith_failed("a founder's token would start an empty cluster: omit it");
     if (status == KITH_DONE && !addr && token.seeds_n > 0)

@@ -117,7 +117,7 @@ int key_rotation_renew(struct connection *conn, const char *notice_path)
                              notice_path);
     else if (!read_own_key(&own, conn, conn->mem))
         status = kith_failed("there is no key to renew: name yours with --key, or create one "
-                             "with `kith key new`");
+                             "with `kith auth key create`");
     else
         status = follow_rotations(&own, (struct rotations){news.rotations, news.rotations_n},
                                   notice_path);
@@ -195,7 +195,7 @@ static int write_notice(const struct connection *conn, const struct cluster_keys
 
     rotation_notice_encode(&encoded, &(struct rotation_notice){.rotations = keys->rotations,
                                                                .rotations_n = keys->rotations_n});
-    buf_printf(&text, "The public keys of the Kith cluster %s, for `kith key renew`.\n",
+    buf_printf(&text, "The public keys of the Kith cluster %s, for `kith auth key renew`.\n",
                ulid_text(&keys->cluster).s);
     armor_write(&text, ROTATION_LABEL, buf_bytes(&encoded));
     buf_deinit(&encoded);
@@ -298,7 +298,7 @@ static int rotate_keys(struct connection *conn, struct cluster_keys *keys,
         kith_progress(
             "the new keys are in the operator's directory, but the cluster may not have "
             "them: run `kith cluster rotate` again. If the host then refuses your key, run "
-            "`kith key renew %s` first",
+            "`kith auth key renew %s` first",
             make_operator_path(conn, NOTICE_FILE, mem));
         return status;
     }

@@ -65,9 +65,9 @@ static int report_outcome(const struct operation_client *c, const struct operati
 
 static int stop_waiting(const char *code, const char *why, const struct ulid *id)
 {
-    return kith_failed_with(code,
-                            "%s. The cluster continues: `kith operations %s` shows the result", why,
-                            ulid_text(id).s);
+    return kith_failed_with(
+        code, "%s. The cluster continues: `kith cluster operations %s` shows the result", why,
+        ulid_text(id).s);
 }
 
 static bool is_interrupted(const struct operation_client *c)

@@ -77,7 +77,7 @@ int shutdown_await_services(struct connection *conn, kith_time deadline_us)
         }
         if (clock_now_us() >= deadline_us) {
             status = kith_failed(
-                "not everything stopped in time: %s; check `kith instances`, or keep waiting "
+                "not everything stopped in time: %s; check `kith instance ls`, or keep waiting "
                 "with `kith stop --all`",
                 line.len ? buf_cstr(&line) : "the host does not respond");
             break;
@@ -100,7 +100,7 @@ int shutdown_await_daemon(struct connection *conn, kith_time deadline_us)
             return KITH_DONE;
         if (clock_now_us() >= deadline_us)
             return kith_failed(
-                "the daemon did not exit in time; check `kith instances`, or wait longer with "
+                "the daemon did not exit in time; check `kith instance ls`, or wait longer with "
                 "--timeout");
         arena_reset(conn->mem);
         connection_pause();
@@ -211,7 +211,7 @@ uint32_t shutdown_warn_of_data(struct connection *conn, const char *host)
         waiting++;
         kith_progress(
             "the data of " BYTES_FMT "/" BYTES_FMT " are on " BYTES_FMT
-            ", and the slot waits for that host; to start it without them, run `kith move " BYTES_FMT
+            ", and the slot waits for that host; to start it without them, run `kith instance move " BYTES_FMT
             "/" BYTES_FMT " --empty`",
             BYTES_ARG(d->service), BYTES_ARG(d->slot), BYTES_ARG(d->node_name),
             BYTES_ARG(d->service), BYTES_ARG(d->slot));

@@ -531,7 +531,7 @@ static int install_state(struct installation *in)
     if (status != KITH_DONE)
         return status;
     int r = file_write(path_of(in, "restored"),
-                       bytes_str("`kith setup --restore` has restored the cluster here.\n"), 0600);
+                       bytes_str("`kith cluster restore` has restored the cluster here.\n"), 0600);
 
     return r ? kith_failed("cannot write into %s: %s", in->dir, strerror(-r)) : KITH_DONE;
 }

@@ -1,7 +1,7 @@
 #ifndef KITH_ADMIN_STATE_RESTORE_H
 #define KITH_ADMIN_STATE_RESTORE_H
 /*
- * `kith setup --restore`: prepares the data directories of a cluster that starts again from a backup of its state. No
+ * `kith cluster restore`: prepares the data directories of a cluster that starts again from a backup of its state. No
  * daemon runs meanwhile, and an interrupted step can be repeated.
  *
  * The operator's side turns the backup into a bundle: its records, and the sealing keys that the issuer key opens

@@ -55,7 +55,7 @@ int takeover_await(struct connection *conn, struct bytes realm, bool drill)
             break;
         if (clock_now_us() >= until_us)
             status = kith_failed_with("wait_timeout",
-                                      "still waiting for %s: see `kith standby` and `kith status`",
+                                      "still waiting for %s: see `kith realm ls` and `kith status`",
                                       awaited);
         else if (strcmp(awaited, buf_cstr(&reported)) != 0)
             kith_progress("waiting for %s", awaited);

@@ -8,7 +8,7 @@
  *     cluster.keys    struct cluster_keys: the secrets of the issuer and the ring, which create join tokens
  *     operator.key    struct identity: the operator's key for connecting
  *     login.token     the API token that `kith login` stored
- *     rotations       struct rotation_notice, after `kith cluster rotate`: public, for `kith key renew`
+ *     rotations       struct rotation_notice, after `kith cluster rotate`: public, for `kith auth key renew`
  *
  * Functions that return an int return KITH_DONE, or report the error and return KITH_FAILED.
  */

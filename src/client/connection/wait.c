@@ -134,9 +134,10 @@ int wait_for_services(struct connection *conn, const struct wait *w, kith_time d
         if (!is_same_progress(&line, &last))
             kith_progress("waiting: %s", buf_cstr(&line));
         if (clock_now_us() >= deadline_us) {
-            status = kith_failed_with("wait_timeout",
-                                      "timed out waiting for %s; see `kith rollout` and `kith why`",
-                                      buf_cstr(&line));
+            status = kith_failed_with(
+                "wait_timeout",
+                "timed out waiting for %s; see `kith service rollout` and `kith why`",
+                buf_cstr(&line));
             break;
         }
         buf_reset(&last);
@@ -194,8 +195,8 @@ int wait_for_command(struct connection *conn, const struct ulid *id, kith_time d
     if (state < COMMAND_STATE_DONE)
         status = kith_failed_with(
             "wait_timeout",
-            "timed out, but the command continues: `kith commands %s` shows its state, "
-            "and `kith data SERVICE` the progress of its data",
+            "timed out, but the command continues: `kith change show %s` shows its state, "
+            "and `kith instance data SERVICE` the progress of its data",
             ulid_text(id).s);
     else if (state > COMMAND_STATE_DONE)
         status = kith_failed("%s", buf_cstr(&why));
@@ -245,7 +246,8 @@ static const struct command_info *poll_batch(struct connection *conn, const stru
 static int report_timeout(const struct ulid *id)
 {
     return kith_failed_with(
-        "wait_timeout", "timed out, but the command continues: `kith commands %s` shows its state",
+        "wait_timeout",
+        "timed out, but the command continues: `kith change show %s` shows its state",
         ulid_text(id).s);
 }
 

@@ -396,7 +396,7 @@ static int fail_if_reverted(struct connection *conn, const struct ulid *id)
     if (res.result != KITH_CLIENT_OK || res.kind != WIRE_COMMANDS || !all->commands_n ||
         all->commands->state <= COMMAND_STATE_DONE)
         return KITH_DONE;
-    return kith_failed("the deploy was reverted before it took effect: see `kith commands %s`",
+    return kith_failed("the deploy was reverted before it took effect: see `kith change show %s`",
                        ulid_text(id).s);
 }
 

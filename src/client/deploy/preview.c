@@ -107,7 +107,7 @@ static bool is_small(const struct service_file *file)
     return instances <= INSTANCES_MAX;
 }
 
-/* Extracts the reason from "NAME/SLOT: reason", the line of `kith what-if --apply` for an unschedulable instance.
+/* Extracts the reason from "NAME/SLOT: reason", the line of `kith debug what-if --apply` for an unschedulable instance.
  * Empty for any other line. */
 static struct bytes parse_unschedulable(struct bytes line, struct bytes name)
 {

@@ -2,8 +2,8 @@
 #define KITH_DEPLOY_SELFTEST_STACK_H
 /*
  * `kith doctor --deep`: deploys the stack kith-doctor, with a container on each host. Each writes to a volume, and
- * resolves and reaches the containers of up to eight other hosts. The steps run `kith push`, `deploy`, `exec` and
- * `down`, so they prove what a user's stack needs.
+ * resolves and reaches the containers of up to eight other hosts. The steps run `kith images push`, `deploy`, `exec`
+ * and `down`, so they prove what a user's stack needs.
  *
  * The stack is removed at the end, also after SIGINT, SIGTERM or SIGHUP. A run replaces the stack of an earlier one.
  */

@@ -26,14 +26,14 @@ static void check_host(struct findings *f, const struct member_info *m)
         findings_add(f, FINDING_FAILED, "hosts",
                      FINDINGS_ADVICE(f,
                                      "If it is not rebooting, start it. If it will not return, run "
-                                     "`kith forget " BYTES_FMT "`.",
+                                     "`kith host rm " BYTES_FMT "`.",
                                      BYTES_ARG(m->name)),
                      BYTES_FMT " has shut down, and is missing", BYTES_ARG(m->name));
     else if (m->state != MEMBER_STATE_ALIVE)
         findings_add(f, m->state == MEMBER_STATE_DEAD ? FINDING_FAILED : FINDING_WARNING, "hosts",
                      FINDINGS_ADVICE(f,
-                                     "Check it with `kith probe " BYTES_FMT
-                                     "`. If it is permanently lost, run `kith forget " BYTES_FMT
+                                     "Check it with `kith host probe " BYTES_FMT
+                                     "`. If it is permanently lost, run `kith host rm " BYTES_FMT
                                      "`.",
                                      BYTES_ARG(m->addr), BYTES_ARG(m->name)),
                      BYTES_FMT " is %s", BYTES_ARG(m->name), member_state_name(m->state));
@@ -42,15 +42,16 @@ static void check_host(struct findings *f, const struct member_info *m)
                      "the clock of " BYTES_FMT " differs by %lld s", BYTES_ARG(m->name),
                      (long long)(m->clock_offset_ms / 1000));
     else if (m->drained)
-        findings_add(
-            f, FINDING_WARNING, "hosts",
-            FINDINGS_ADVICE(f, "`kith undrain " BYTES_FMT "` uses it again.", BYTES_ARG(m->name)),
-            BYTES_FMT " is drained", BYTES_ARG(m->name));
+        findings_add(f, FINDING_WARNING, "hosts",
+                     FINDINGS_ADVICE(f, "`kith host undrain " BYTES_FMT "` uses it again.",
+                                     BYTES_ARG(m->name)),
+                     BYTES_FMT " is drained", BYTES_ARG(m->name));
     else if (m->quarantine_until_ms)
         findings_add(f, FINDING_WARNING, "hosts",
-                     FINDINGS_ADVICE(
-                         f, "It had too many failures. `kith undrain " BYTES_FMT "` uses it again.",
-                         BYTES_ARG(m->name)),
+                     FINDINGS_ADVICE(f,
+                                     "It had too many failures. `kith host undrain " BYTES_FMT
+                                     "` uses it again.",
+                                     BYTES_ARG(m->name)),
                      BYTES_FMT " is quarantined", BYTES_ARG(m->name));
     else
         return;
@@ -91,7 +92,7 @@ static void check_hosts(struct findings *f, const void *response, int64_t now_ms
     else if (voters)
         findings_add(
             f, FINDING_FAILED, "quorum",
-            "Bring the missing hosts back. If they are permanently lost, see `kith voters reset`.",
+            "Bring the missing hosts back. If they are permanently lost, see `kith cluster voters reset`.",
             "only %u of %u voters are alive, so locks, jobs and failovers are blocked", live_voters,
             voters);
     else
@@ -235,7 +236,7 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
     if (unprotected)
         findings_add(
             f, FINDING_WARNING, "volumes",
-            "`kith exposure` lists them. Add `backup` or `data: {copies: 1}` to their services.",
+            "`kith debug exposure` lists them. Add `backup` or `data: {copies: 1}` to their services.",
             "%u without a backup or a standby copy", unprotected);
     else if (all->volumes_n && f->count == before)
         findings_add(f, FINDING_OK, "volumes", NULL, "%u without problems", all->volumes_n);
@@ -307,10 +308,10 @@ static void check_operations(struct findings *f, const void *response, int64_t n
                          "operations", FINDINGS_ADVICE(f, BYTES_FMT, BYTES_ARG(op->remedy)),
                          BYTES_FMT, BYTES_ARG(op->problem));
         else if (operation_is_open(op->state))
-            findings_add(f, FINDING_WARNING, "operations",
-                         FINDINGS_ADVICE(f, "See `kith operations %s`.", ulid_text(&op->id).s),
-                         "%s is under way",
-                         operation_describe(op->kind, op->stack, op->service, &f->mem));
+            findings_add(
+                f, FINDING_WARNING, "operations",
+                FINDINGS_ADVICE(f, "See `kith cluster operations %s`.", ulid_text(&op->id).s),
+                "%s is under way", operation_describe(op->kind, op->stack, op->service, &f->mem));
     }
 }
 
@@ -331,7 +332,7 @@ static void check_firewall(struct findings *f, const void *response, int64_t now
     const struct firewall_info *firewall = response;
 
     for (uint32_t i = 0; i < firewall->problems_n; i++)
-        findings_add(f, FINDING_FAILED, "firewall", "See `kith firewall`.", BYTES_FMT,
+        findings_add(f, FINDING_FAILED, "firewall", "See `kith cluster firewall`.", BYTES_FMT,
                      BYTES_ARG(firewall->problems[i]));
 }
 
@@ -368,7 +369,7 @@ static void check_telemetry(struct findings *f, const void *response, int64_t no
         if (e->failing_ms)
             findings_add(
                 f, now_ms - e->failing_ms > EXPORT_GRACE_MS ? FINDING_FAILED : FINDING_WARNING,
-                "telemetry", "Check the receiver, and see `kith telemetry`.",
+                "telemetry", "Check the receiver, and see `kith cluster telemetry`.",
                 "%s fails on " BYTES_FMT ": " BYTES_FMT, telemetry_sink_name(e->sink),
                 BYTES_ARG(e->host), BYTES_ARG(e->error));
         else if (!e->reported_ms)
@@ -421,7 +422,7 @@ static void check_bridges(struct findings *f, const void *response, int64_t now_
         bool is_ok = b->phase == BRIDGE_PHASE_UP || b->phase == BRIDGE_PHASE_INVITED;
 
         findings_add(f, is_ok ? FINDING_OK : FINDING_WARNING, "bridges",
-                     is_ok ? NULL : "See `kith bridges`.", BYTES_FMT ": %s", BYTES_ARG(b->name),
+                     is_ok ? NULL : "See `kith bridge ls`.", BYTES_FMT ": %s", BYTES_ARG(b->name),
                      bridge_phase_name(b->phase));
     }
 }
@@ -446,10 +447,10 @@ static void check_realms(struct findings *f, const void *response, int64_t now_m
                          realm_phase_name(r->phase));
             continue;
         }
-        findings_add(f, r->phase == REALM_PHASE_NO_QUORUM ? FINDING_FAILED : FINDING_WARNING,
-                     "realms",
-                     FINDINGS_ADVICE(f, "See `kith verify " BYTES_FMT "`.", BYTES_ARG(r->name)),
-                     BYTES_FMT ": " BYTES_FMT, BYTES_ARG(r->name), BYTES_ARG(problem));
+        findings_add(
+            f, r->phase == REALM_PHASE_NO_QUORUM ? FINDING_FAILED : FINDING_WARNING, "realms",
+            FINDINGS_ADVICE(f, "See `kith realm verify " BYTES_FMT "`.", BYTES_ARG(r->name)),
+            BYTES_FMT ": " BYTES_FMT, BYTES_ARG(r->name), BYTES_ARG(problem));
         findings_set_subject(f, r->name, r->in_sync ? "standby-incomplete" : "standby-behind");
     }
 }

@@ -1,4 +1,4 @@
-# Layer 8: the checks of `kith status`, `kith doctor` and `kith probe`.
+# Layer 8: the checks of `kith status`, `kith doctor` and `kith host probe`.
 kith_diagnose_deps = [kith_client_dep, kith_os_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, jansson]
 kith_diagnose = static_library(
     'kith_diagnose',

@@ -1,7 +1,7 @@
 #ifndef KITH_DIAGNOSE_PEER_PROBE_H
 #define KITH_DIAGNOSE_PEER_PROBE_H
 /*
- * The diagnosis of `kith probe`: why a connection to a daemon fails, its round-trip time and clock offset, and the
+ * The diagnosis of `kith host probe`: why a connection to a daemon fails, its round-trip time and clock offset, and the
  * differences between the views of several daemons. The caller connects and sends the requests.
  */
 #include "client/libkith/client_status.h"

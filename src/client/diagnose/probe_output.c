@@ -43,11 +43,11 @@ static const char *remedy_of(const struct probe_peer *p)
         return "it belongs to another cluster, or is not kithd: use that cluster's key (--key or "
                "--dir), or correct the address";
     case PROBE_NO_KEY:
-        return "give the operator's key with --key or --dir; create one with `kith token new "
-               "--kind operator` and `kith key new`";
+        return "give the operator's key with --key or --dir; create one with `kith cluster join-token "
+               "--kind operator` and `kith auth key create`";
     case PROBE_NOT_ADMITTED:
-        return "create a new token with `kith token new --kind operator`, and a key from it with "
-               "`kith key new`";
+        return "create a new token with `kith cluster join-token --kind operator`, and a key from it with "
+               "`kith auth key create`";
     case PROBE_CLUSTER:
         return "the address now belongs to a host of another cluster: correct it, or use that "
                "cluster's key";

@@ -1,6 +1,6 @@
 #ifndef KITH_DIAGNOSE_PROBE_OUTPUT_H
 #define KITH_DIAGNOSE_PROBE_OUTPUT_H
-/* Renders the report of `kith probe`. */
+/* Renders the report of `kith host probe`. */
 #include "client/diagnose/peer_probe.h"
 #include "lib/base/buf.h"
 

@@ -262,7 +262,7 @@ int docker_session_get_hold(struct docker_session *s, enum stack_hold *ret)
     if (held && held->other_host.len)
         return kith_failed(
             "the move of %s has begun on " BYTES_FMT
-            ": run this command there, or with `-a ssh://root@ADDRESS`. If that host is lost, `kith forget` it",
+            ": run this command there, or with `-a ssh://root@ADDRESS`. If that host is lost, `kith host rm` it",
             s->stack, BYTES_ARG(held->other_host));
     *ret = held ? held->hold : STACK_HOLD_NONE;
     return status;

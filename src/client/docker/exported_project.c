@@ -220,8 +220,9 @@ static void add_file(struct exporter *e, const struct mount_spec *m)
     else
         f->blob = storage_blob_path(e->mem, e->p->session->data, m->content);
     if (f->blob && access(f->blob, R_OK) != 0) {
-        (void)kith_failed("this host lacks the files of %s: first run `kith move " BYTES_FMT " %s`",
-                          e->name, BYTES_ARG(e->spec->name), e->p->session->host);
+        (void)kith_failed(
+            "this host lacks the files of %s: first run `kith instance move " BYTES_FMT " %s`",
+            e->name, BYTES_ARG(e->spec->name), e->p->session->host);
         e->p->refusals.count++;
     }
     if (mount_is_writable_file(m) && !e->spec->disposable_files)
@@ -315,8 +316,9 @@ static void replace_image(struct exporter *e)
         *image = (struct exported_image){layout, name, e->p->images};
         e->p->images = image;
     } else if (image_reference_is_pushed(c->image) || image_reference_is_layout(c->image)) {
-        (void)kith_failed("this host lacks the image of %s: first run `kith move " BYTES_FMT " %s`",
-                          e->name, BYTES_ARG(e->spec->name), e->p->session->host);
+        (void)kith_failed(
+            "this host lacks the image of %s: first run `kith instance move " BYTES_FMT " %s`",
+            e->name, BYTES_ARG(e->spec->name), e->p->session->host);
         e->p->refusals.count++;
     }
     json_object_set_new(e->model, "image", make_literal(bytes_str(name)));
@@ -608,7 +610,7 @@ static int locate_slot(struct exported_project *p, const struct service_spec *sp
             continue;
         if (!ulid_equal(&d->node, &p->session->node))
             return kith_failed("the data of " BYTES_FMT " are on " BYTES_FMT
-                               ": bring them here with `kith move " BYTES_FMT " %s`",
+                               ": bring them here with `kith instance move " BYTES_FMT " %s`",
                                BYTES_ARG(spec->name), BYTES_ARG(d->node_name),
                                BYTES_ARG(spec->name), p->session->host);
     }
@@ -654,7 +656,7 @@ int exported_project_locate(struct exported_project *p, const struct exported_da
     return data->spec->job.kind != JOB_KIND_NONE
                ? KITH_DONE
                : kith_failed("this host does not have the data of " BYTES_FMT
-                             ": see `kith data " BYTES_FMT "`",
+                             ": see `kith instance data " BYTES_FMT "`",
                              BYTES_ARG(data->spec->name), BYTES_ARG(data->spec->name));
 }
 

@@ -208,7 +208,7 @@ static enum kith_client_result fail_handshake(struct kith_client *c)
                      "(--insecure), or is not kithd. After `kith cluster rotate` %s",
                      name_of(c), c->token.len ? "this token" : "the keys of this cluster",
                      c->token.len ? "a token must be created again"
-                                  : "a key needs `kith key renew`");
+                                  : "a key needs `kith auth key renew`");
 }
 
 /* Converts the link's state to an error, or returns 0 to keep waiting. `final` means that the deadline has passed. */

@@ -1,7 +1,7 @@
 #ifndef KITH_LIBKITH_CLIENT_STATUS_H
 #define KITH_LIBKITH_CLIENT_STATUS_H
 /*
- * How far a client got in connecting to a daemon, for the diagnosis of `kith probe`. It is also readable after
+ * How far a client got in connecting to a daemon, for the diagnosis of `kith host probe`. It is also readable after
  * kith_client_open() failed. Not part of libkith's public API.
  */
 #include "client/libkith/link.h"

@@ -38,7 +38,7 @@ struct host_state {
     /* From the daemon. */
     const struct host_member *self; /* NULL: the daemon does not respond, or has not joined */
     int64_t uptime_ms;
-    bool restricts_ports; /* `kith firewall` is on */
+    bool restricts_ports; /* `kith cluster firewall` is on */
     struct host_member *members;
     uint32_t members_n;
     struct host_service *services;

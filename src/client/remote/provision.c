@@ -203,7 +203,7 @@ static bool may_restart(struct provision *p, const struct provision_host *h, con
         if (strcmp(m->state, "alive") != 0 && strcmp(m->state, "left") != 0)
             return failed_checks_add(
                 &p->refusals,
-                "%s is not %s while member %s is %s. Bring that back, or run `kith forget %s`",
+                "%s is not %s while member %s is %s. Bring that back, or run `kith host rm %s`",
                 h->name, change, m->name, m->state, m->name);
     }
     return true;

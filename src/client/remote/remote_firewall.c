@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+/* The member may run release 0.4.0, which knows only this name of the command. */
 #define OPEN_COMMAND "env KITH_DIR=/nonexistent xargs -r kith -a /run/kith/kithd.sock firewall open"
 
 static void read_inspection(struct provision *p, struct provision_host *h)
@@ -111,8 +112,9 @@ bool remote_firewall_admit(struct provision *p)
         list_unknown_sources(p, &lines);
     if (!lines.len)
         return true;
-    steps_progress(p, "opening the cluster's firewall to the addresses of these hosts. If one is "
-                      "behind NAT and reaches no member, run `kith firewall open` and repeat this");
+    steps_progress(
+        p, "opening the cluster's firewall to the addresses of these hosts. If one is "
+           "behind NAT and reaches no member, run `kith cluster firewall open` and repeat this");
     FOR_HOSTS (h, p) {
         if (!h->state.restricts_ports)
             continue;
@@ -122,7 +124,8 @@ bool remote_firewall_admit(struct provision *p)
     }
     FOR_HOSTS (h, p) {
         if (h->state.restricts_ports)
-            steps_finish(p, h, "cannot open the cluster's firewall", "See `kith firewall`.");
+            steps_finish(p, h, "cannot open the cluster's firewall",
+                         "See `kith cluster firewall`.");
     }
     buf_deinit(&lines);
     return !p->errors.len;

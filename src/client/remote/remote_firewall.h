@@ -1,6 +1,6 @@
 #ifndef KITH_REMOTE_REMOTE_FIREWALL_H
 #define KITH_REMOTE_REMOTE_FIREWALL_H
-/* What `kith setup USER@HOST` does about ufw, firewalld and `kith firewall`. Private to src/client/remote. */
+/* What `kith setup USER@HOST` does about ufw, firewalld and `kith cluster firewall`. Private to src/client/remote. */
 #include "client/remote/provision.h"
 
 /* Has each host inspect itself, after it has opened its firewall if the user asked for that. Prints its warnings. */
@@ -10,7 +10,7 @@ bool remote_firewall_inspect(struct provision *p);
  * others reach, because its administrator may have written narrower rules. */
 bool remote_firewall_review(struct provision *p);
 
-/* If `kith firewall` is on, opens it for a while to the hosts that are to join or may move. */
+/* If `kith cluster firewall` is on, opens it for a while to the hosts that are to join or may move. */
 bool remote_firewall_admit(struct provision *p);
 
 #endif

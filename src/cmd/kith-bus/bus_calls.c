@@ -1,4 +1,4 @@
-/* `kith call` and `kith functions`. */
+/* `kith bus call` and `kith bus functions`. */
 #include "addons/bus/rpc/daemon/bus_caller.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/object.h"
@@ -23,7 +23,7 @@ static int read_input(struct buf *ret, const char *path)
     return r ? kith_failed("cannot read %s", path) : KITH_DONE;
 }
 
-/* ---- kith call ---- */
+/* ---- kith bus call ---- */
 
 static int print_result(struct kith *k, struct bytes text)
 {
@@ -113,7 +113,7 @@ int bus_cmd_call(struct kith *k)
     return status;
 }
 
-/* ---- kith call many ---- */
+/* ---- kith bus call many ---- */
 
 /* Also returns KITH_FAILED if any of the request's calls has failed. */
 static int run_call_batch(struct caller *c, struct kith *k, const json_t *request, bool compact)
@@ -183,7 +183,7 @@ int bus_cmd_call_many(struct kith *k)
     return status;
 }
 
-/* ---- kith functions ---- */
+/* ---- kith bus functions ---- */
 
 static json_t *parse_schema(struct bytes text)
 {
@@ -222,7 +222,7 @@ static int show_function(struct kith *k, const struct function_book *book, const
 
     buf_deinit(&why);
     if (!f)
-        return kith_failed("there is no function %s: `kith functions` lists all", name);
+        return kith_failed("there is no function %s: `kith bus functions` lists all", name);
     if (!object_is_requested(k))
         k->args.format = VIEW_YAML; /* schemas do not fit in a table */
     object_show(k, function_to_json(f, /* with_schemas= */ true));

@@ -56,7 +56,7 @@ int bus_cmd_export(struct kith *k)
         warn_of_unknown_names(k, streams, /* queue= */ true);
     } else {
         kith_progress("warning: cannot check that the message bus has these streams and queues: "
-                      "`kith messages` shows whether it is running");
+                      "`kith bus show` shows whether it is running");
     }
     json_decref(streams);
     bus_close(&b);

@@ -1,4 +1,4 @@
-/* `kith send` and `kith receive`. */
+/* `kith bus send` and `kith bus receive`. */
 #include "addons/bus/queues/bus_receive.h"
 #include "addons/bus/queues/bus_send.h"
 #include "cmd/kith-bus/bus_verbs.h"
@@ -77,7 +77,7 @@ static json_t *headers_to_json(struct bytes lines)
     return ret;
 }
 
-/* The payload is a string if it is valid text, and otherwise base64, as in `kith subscribe`. */
+/* The payload is a string if it is valid text, and otherwise base64, as in `kith topic subscribe`. */
 static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tries)
 {
     json_t *o = json_pack("{s:o, s:I, s:o}", "subject", view_json_text(m->subject), "seq",

@@ -1,4 +1,4 @@
-/* The commands of `kith stream` and `kith queue`. */
+/* The commands of `kith bus stream` and `kith bus queue`. */
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
@@ -186,10 +186,11 @@ static int check_existing(struct kith *k, const json_t *wanted, const json_t *in
     if ((kith_word(k, 1) || args_has(&k->args, FLAG_PRIORITIES)) &&
         !json_equal(json_object_get(wanted, "subjects"), json_object_get(actual, "subjects")))
         differs = kith_word(k, 1) ? "subjects" : "priorities";
-    return differs ? kith_failed(
-                         "the %s %s exists, and its %s cannot be changed: `kith %s %s` shows it",
-                         kind, name, differs, kind, name)
-                   : KITH_DONE;
+    return differs
+               ? kith_failed(
+                     "the %s %s exists, and its %s cannot be changed: `kith bus %s %s` shows it",
+                     kind, name, differs, kind, name)
+               : KITH_DONE;
 }
 
 /* Finds the stream whose subjects overlap, because the server's error does not name it. */

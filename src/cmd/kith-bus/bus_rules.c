@@ -1,4 +1,4 @@
-/* `kith rule`: applies, lists, removes and tests stream rules. */
+/* `kith bus rule`: applies, lists, removes and tests stream rules. */
 #include "addons/bus/rules/daemon/bus_rule.h"
 #include "client/deploy/service_files.h"
 #include "cmd/kith-bus/bus_verbs.h"
@@ -220,7 +220,7 @@ static int find_rule(struct bus_link *b, struct bus_stored *ret, const char *nam
         return kith_failed("%s is not a valid rule name", name);
     int r = bus_bucket_get(b, ret, BUS_RULES, name, mem);
 
-    return r == BUS_NONE ? kith_failed("there is no rule %s: `kith rule list` shows them", name)
+    return r == BUS_NONE ? kith_failed("there is no rule %s: `kith bus rule ls` shows them", name)
            : r           ? KITH_FAILED
                          : 0;
 }

@@ -1,6 +1,6 @@
 /*
  * kith-profile PID MS [FAMILY]: prints a profile of a process (addons/profiler/sampler.h), and of all descendants of
- * the process FAMILY. kithd runs it for `kith profile`. No other program loads libdw.
+ * the process FAMILY. kithd runs it for `kith debug profile`. No other program loads libdw.
  */
 #include "addons/profiler/sampler.h"
 #include "lib/base/version.h"
@@ -51,7 +51,8 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return printf("kith-profile %s\n", kith_version) < 0;
     if (!config.pid || !config.duration_us || argc > 4) {
-        fputs("usage: kith-profile PID MS [FAMILY]\nkithd runs this for `kith profile`.\n", stderr);
+        fputs("usage: kith-profile PID MS [FAMILY]\nkithd runs this for `kith debug profile`.\n",
+              stderr);
         return 2;
     }
     prepare_process();

@@ -4,7 +4,7 @@
  *     kith-run DIR                          runs an instance, see workload/runner/supervisor.h
  *     kith-run check USER DIR PROGRAM...    runs a health check, see workload/runner/check.h
  *     kith-run join INSTANCE check ...      runs a health check in the cgroup of a confined instance
- *     kith-run connect PID ADDRESS PORT     relays a connection of `kith forward`, see workload/runner/connect.h
+ *     kith-run connect PID ADDRESS PORT     relays for `kith service forward`, see workload/runner/connect.h
  *     kith-run call CONTAINER PROGRAM...    runs a program in a container, see workload/runner/call.h
  *     kith-run enter DATA INSTANCE ...      does so with other settings, see workload/runner/enter.h
  *     kith-run once DATA                    runs a program of an image, see workload/runner/once.h

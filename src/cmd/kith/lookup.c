@@ -1,4 +1,4 @@
-/* `kith lookup` and `kith watch service`. They read the local lookup file, and send no request to a daemon. */
+/* `kith service lookup` and `kith service watch`. They read the local lookup file, and send no request to a daemon. */
 #include "cmd/kith/kith.h"
 #include "formats/view/view.h"
 #include "kith/kith.h"
@@ -35,7 +35,7 @@ static int read_endpoints(struct kith_reader *reader, const char *service,
     return 0;
 }
 
-/* Prints like `kith endpoints`. The age goes to stderr, so that scripts get the same format on stdout. */
+/* Prints like `kith service endpoints`. The age goes to stderr, so that scripts get the same format on stdout. */
 static int print_endpoints(struct kith *k, const struct lookup_result *result)
 {
     struct endpoint_info *items = arena_array(&k->mem, (size_t)result->count, sizeof(*items));

@@ -1,4 +1,4 @@
-/* `kith messages`: shows the addresses of the message bus, or writes credentials for it. In the daemon's response
+/* `kith bus show`: shows the addresses of the message bus, or writes credentials for it. In the daemon's response
  * (struct bus), `token_holder` is set if the request used a token, and `revision` is the revision of the key's
  * permissions, or empty for full access. */
 #include "addons/bus/server/bus_growing.h"

@@ -1,4 +1,4 @@
-/* `kith register` and `kith deregister`, for endpoints that Kith did not start. */
+/* `kith service register` and `kith service deregister`, for endpoints that Kith did not start. */
 #include "cmd/kith/cli_request.h"
 #include "formats/spec/units.h"
 

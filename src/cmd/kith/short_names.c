@@ -314,7 +314,8 @@ void short_names_retry(struct kith *k)
 
         if (!full || is_full_name(k, word))
             continue;
-        if (is_command_among(k, " rm ")) { /* a repeated `kith rm db` must not reach into a stack */
+        if (is_command_among(
+                k, " rm ")) { /* a repeated `kith service rm db` must not reach into a stack */
             kith_progress("to remove a stack's service, use its full name %s, or -p STACK", full);
             return;
         }

@@ -125,7 +125,7 @@ int kith_commands(struct kith *k)
 
     if (k->args.words_n && ulid_parse(&request.id, arg_bytes(k, 0)))
         return kith_usage(
-            k, "'%s' is not a command id: an id has 26 characters, as `kith commands` prints them",
+            k, "'%s' is not a command id: an id has 26 characters, as `kith change ls` prints them",
             kith_word(k, 0));
     return cli_request_show(k, WIRE_GET_COMMANDS, &request, WIRE_COMMANDS,
                             k->args.words_n ? VIEW_ONE : VIEW_LIST);
@@ -138,7 +138,7 @@ int kith_conflicts(struct kith *k)
 
     if (status == KITH_DONE && (k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE))
         kith_progress("these are the conflicts that this host detected; other hosts may have more: "
-                      "`kith -a HOST conflicts`");
+                      "`kith -a HOST change conflicts`");
     return status;
 }
 
@@ -188,7 +188,8 @@ int kith_what_if(struct kith *k)
 
     if (lose == args_has(&k->args, FLAG_APPLY))
         return kith_usage(
-            k, "give a scenario: `kith what-if --lose HOST...`, or `kith what-if --apply FILE...`");
+            k,
+            "give a scenario: `kith debug what-if --lose HOST...`, or `kith debug what-if --apply FILE...`");
     if (!lose)
         return what_if_apply(k);
     if (k->args.words_n > GET_WHAT_IF_LOST_HOSTS_MAX_ITEMS)

@@ -1,4 +1,4 @@
-/* `kith publish` and `kith subscribe`. */
+/* `kith topic publish` and `kith topic subscribe`. */
 #include "client/connection/pubsub.h"
 #include "cmd/kith/kith.h"
 

@@ -33,8 +33,9 @@ static const struct flag main_flags[] = {
     {"--advertise", "ADDR|URI",
      "address that other hosts connect to (default: --bind); may be repeated"},
     {"--seed", "ADDR[:PORT]", "a host of the cluster to join; may be repeated"},
-    {"--token", "FILE", "join token, see `kith join-token create`"},
-    {"--restore", "FILE", "restore the cluster state from a `kith backup` file at this start"},
+    {"--token", "FILE", "join token, see `kith cluster join-token`"},
+    {"--restore", "FILE",
+     "restore the cluster state from a `kith cluster backup` file at this start"},
     {"--tag", "K=V", "label for this host; may be repeated"},
     {"--profile", "lan|wan", "timeouts for one site (lan) or several (wan) (default lan)"},
     {"--conflicts", "TIME", "how long to keep values that lost a write conflict (default 24h)"},
@@ -48,7 +49,7 @@ static const struct flag main_flags[] = {
     {"--plain-pool", NULL, "create the pool for standby copies and snapshots without btrfs"},
     {"--hook", "PROGRAM", "program that auto-remediation workflows may run on this host"},
     {"--reboot-command", "PROGRAM",
-     "program that reboots this host for `kith reboot`; default: systemctl reboot"},
+     "program that reboots this host for `kith host reboot`; default: systemctl reboot"},
     {"--devices", "NAME=N[:MODEL]",
      "devices that services may request, such as gpu=4:A100 (at most 16)"},
     {"--reserve", "cpu=N,memory=SIZE", "resources to keep free of services; also disk=SIZE"},
@@ -123,8 +124,9 @@ static int build_tags(struct flags *f, const struct config *c, struct arena *mem
         tags[f->tags_n++] =
             (struct pair){bytes_str(BUS_LISTENERS_TAG), join_bus_listeners(c, mem, why)};
     if (c->insecure)
-        buf_str(why, "--messages cannot be used with --insecure: the bus derives its keys from the "
-                     "cluster's; create them with `kith cluster init` and `kith token new`\n");
+        buf_str(why,
+                "--messages cannot be used with --insecure: the bus derives its keys from the "
+                "cluster's; create them with `kith cluster init` and `kith cluster join-token`\n");
     else if (f->tags_n > CONFIG_MAX_TAGS)
         buf_printf(why, "--messages uses one tag, so at most %d other tags are allowed\n",
                    CONFIG_MAX_TAGS - 1);
@@ -426,7 +428,7 @@ static int read_addresses(struct flags *f, const struct config *c, struct arena 
                kithd_dns_read(&f->dns, c, addresses.dns, mem, why) != 0;
     buf_printf(why,
                "--insecure requires a loopback address such as 127.0.0.1, but --bind is %s; "
-               "create keys with `kith cluster init` and `kith token new`\n",
+               "create keys with `kith cluster init` and `kith cluster join-token`\n",
                f->bind);
     return 1;
 }

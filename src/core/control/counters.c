@@ -6,7 +6,7 @@
 /* The most entries that control_add_counters() (control.h) adds. Checked by the static assertion below. */
 #define COUNTERS_MAX 39
 
-/* Appends one of the control plane's counters and gauges to the response of `kith info`. */
+/* Appends one of the control plane's counters and gauges to the response of `kith host info`. */
 static void add_counter(struct info *info, struct counter *counters, const char *name,
                         int64_t value)
 {

@@ -87,7 +87,7 @@ void gossip_inject_topic(struct gossip *g, struct turn *t, const struct topic_me
 void gossip_on_time(struct gossip *g, struct turn *t);
 kith_time gossip_deadline(const struct gossip *g);
 
-/* Adds the gossip counters for `kith info`. */
+/* Adds the gossip counters for `kith host info`. */
 void gossip_add_counters(const struct gossip *g, struct info *ret, struct arena *mem);
 
 #endif

@@ -1,10 +1,10 @@
 #ifndef KITH_PEER_INFO_H
 #define KITH_PEER_INFO_H
 /*
- * The data of `kith info`. Each part adds its counters, and this module adds those that belong to no part. Counters
- * from outside the state machine (connections, queues) are requested first, so the response to get_info is sent when
- * EVENT_COUNTERS_READ arrives. Nothing is collected without a request. This module also responds to the ping of `kith
- * probe`.
+ * The data of `kith host info`. Each part adds its counters, and this module adds those that belong to no part.
+ * Counters from outside the state machine (connections, queues) are requested first, so the response to get_info is
+ * sent when EVENT_COUNTERS_READ arrives. Nothing is collected without a request. This module also responds to the ping
+ * of `kith host probe`.
  */
 #include "core/control/control.h"
 #include "core/gossip/gossip.h"

@@ -15,9 +15,9 @@ static const char *const problem_texts[] = {
         "the certificate was altered: it is not signed by its token's key",
     [CERTIFICATE_KEY] = "the certificate's key is not usable",
     [CERTIFICATE_ROTATED] = "the token was created before the cluster's keys were rotated: create "
-                            "a new one with `kith token new`",
+                            "a new one with `kith cluster join-token`",
     [CERTIFICATE_EXPIRED] =
-        "the token has expired: make a new one with `kith token new`, and compare the clocks",
+        "the token has expired: make a new one with `kith cluster join-token`, and compare the clocks",
 };
 
 const char *certificate_problem_text(int problem)

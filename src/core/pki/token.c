@@ -8,23 +8,23 @@ const char *token_problem_text(int problem)
     case TOKEN_TEXT:
         return "this is not a token file: it needs the lines from BEGIN KITH TOKEN to END KITH "
                "TOKEN, as "
-               "`kith token new` printed them";
+               "`kith cluster join-token` printed them";
     case TOKEN_MALFORMED:
-        return "the token is damaged: copy it again, or make a new one with `kith token new`";
+        return "the token is damaged: copy it again, or make a new one with `kith cluster join-token`";
     case TOKEN_KEY:
         return "the token's secret and its grant do not belong together: copy it again, or make a "
                "new one "
-               "with `kith token new`";
+               "with `kith cluster join-token`";
     case TOKEN_SIGNATURE:
         return "the token's signature is wrong: it was altered or damaged; make a new one with "
-               "`kith token "
-               "new`";
+               "`kith cluster "
+               "join-token`";
     case TOKEN_KIND:
         return "the token grants a kind that this version does not know: make a new one with `kith "
-               "token "
-               "new`";
+               "cluster "
+               "join-token`";
     case TOKEN_EXPIRED:
-        return "the token has expired: make a new one with `kith token new`, and check this host's "
+        return "the token has expired: make a new one with `kith cluster join-token`, and check this host's "
                "clock";
     }
     return "?";

@@ -5,7 +5,7 @@
 
 /* ---- drained hosts ---- */
 
-/* `kith drain` writes a row of table cluster, whose key is this prefix and the host's id. */
+/* `kith host drain` writes a row of table cluster, whose key is this prefix and the host's id. */
 #define DRAINED_PREFIX "drain/"
 
 bool cordon_is_drained(const struct state *s, const struct ulid *node);

@@ -108,7 +108,7 @@ struct member {
     const struct member_row *row; /* decoded; NULL when only a verdict is known */
 };
 
-/* Whether the host has shut down without `kith leave`, as for a reboot, and so is expected back. */
+/* Whether the host has shut down without `kith host leave`, as for a reboot, and so is expected back. */
 static inline bool member_is_missing(const struct member *m)
 {
     return m->state == MEMBER_STATE_LEFT && m->row && !m->row->resigns && !m->forgotten;

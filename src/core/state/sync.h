@@ -73,7 +73,7 @@ kith_time sync_deadline(const struct sync *s);
  * declined request does not count, except with earlier releases, which do not report that they declined. */
 bool sync_has_caught_up(const struct sync *s);
 
-/* For `kith info` and tests. */
+/* For `kith host info` and tests. */
 struct sync_counts {
     uint64_t started, finished, given_up; /* sessions */
     uint64_t requested, retried, served;  /* requests sent, retransmitted, and served */

@@ -24,7 +24,7 @@ enum table_rule {
 /* What happens to the loser of two concurrent writes. */
 enum table_conflicts {
     CONFLICTS_DROPPED,  /* for decisions that the hosts make again anyway, such as placements */
-    CONFLICTS_KEPT,     /* for users' writes; `kith conflicts` lists the loser */
+    CONFLICTS_KEPT,     /* for users' writes; `kith change conflicts` lists the loser */
     CONFLICTS_UNDOABLE, /* kept, and a user can restore the loser */
 };
 

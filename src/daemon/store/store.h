@@ -101,7 +101,7 @@ void store_checkpoint_end(struct store *s, int problem);
  * store_open() accepts the copy as registry.mdb. Returns 0, or an enum store_problem with the reason in *why. */
 int store_copy(struct store *s, const char *path, struct buf *why);
 
-/* Statistics for `kith info`. Any thread may read them. */
+/* Statistics for `kith host info`. Any thread may read them. */
 struct store_stats {
     uint64_t syncs;       /* log syncs since the store was opened; measures group commit */
     uint64_t checkpoints; /* successful checkpoints */

@@ -1,9 +1,9 @@
 #ifndef KITH_SHELL_EXECS_H
 #define KITH_SHELL_EXECS_H
 /*
- * Programs that users run next to an instance (`kith exec`, `kith profile`). Each is a session: the client polls with
- * its input and receives the new output (message exec). A lost response can be repeated, because output is kept until
- * the next request acknowledges it. Lost input can be repeated too, because its offset counts from the start.
+ * Programs that users run next to an instance (`kith exec`, `kith debug profile`). Each is a session: the client polls
+ * with its input and receives the new output (message exec). A lost response can be repeated, because output is kept
+ * until the next request acknowledges it. Lost input can be repeated too, because its offset counts from the start.
  *
  * A session of `kith dashboard` has no program, but a connection to EXECS_HTTP_SOCKET. Every token may open those, so
  * they have a limit of their own.

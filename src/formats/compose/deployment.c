@@ -102,7 +102,7 @@ static const struct image_metadata *choose_image(struct compose_context *c,
                       model->key, BYTES_ARG(name),
                       tree_get(model, "build")
                           ? "it was not built: deploy without --no-build"
-                          : "it is not pulled from a registry: push it with `kith push`");
+                          : "it is not pulled from a registry: push it with `kith images push`");
     return NULL;
 }
 

@@ -17,7 +17,7 @@ static const struct {
     {"cgroup", " private ", "a container has its own cgroup namespace"},
     {"ipc", " host private shareable ", "containers cannot share an IPC namespace"},
     {"logging.driver", " json-file local journald none ",
-     "Kith keeps the output for `kith logs`, and `kith telemetry` ships that of all services"},
+     "Kith keeps the output for `kith logs`, and `kith cluster telemetry` ships that of all services"},
     {"pid", " host ", "containers cannot share a PID namespace"},
     {"runtime", " runc ", "Kith runs containers with runc"},
     {"userns_mode", " host ", "Kith does not use user namespaces"},
@@ -126,7 +126,8 @@ static void translate_logging(struct translation *t)
         return;
     t->spec->logs.local = tree_is(logging, "driver", "none");
     if (tree_is(logging, "driver", "journald"))
-        translation_note(t, "logs reach journald only after `kith telemetry set --logs journald`");
+        translation_note(
+            t, "logs reach journald only after `kith cluster telemetry set --logs journald`");
     TREE_EACH (item, tree_get(logging, "options")) {
         int64_t count = 0;
 

@@ -191,7 +191,7 @@ static void read_id(struct schema_context *c, const struct yaml_node *map, const
 {
     if (text.len && ulid_parse(ret, text))
         spec_error(c->errors, yaml_get(map, key)->at,
-                   "%s: must be a command ID of 26 characters, as `kith commands` prints it", key);
+                   "%s: must be a command ID of 26 characters, as `kith change ls` prints it", key);
 }
 
 static void read_apply(struct schema_context *c, struct file_command *cmd)

@@ -20,7 +20,7 @@
  *     stream-rate: 64MiB                    per second, for data transfers to other hosts
  *     image-size: 10GiB                     the maximum size of a container's image
  *     hook: /etc/kith/remediate             the program that remediation workflows run on this host
- *     reboot_command: /sbin/reboot          the program that reboots this host for `kith reboot`
+ *     reboot_command: /sbin/reboot          the program that reboots this host for `kith host reboot`
  *     devices: gpu=4:A100                   what services may request as resources.devices
  *     reserve: "cpu=0.5,memory=1GiB"        resources that are kept free of services; also disk=SIZE
  *     overcommit: cpu=1.5                   services may request this multiple of the capacity; also memory, disk

@@ -22,7 +22,7 @@
  *     min_up: 5s                     without a check: the start has succeeded after this uptime
  *     rollback: 5m                   a new version that is not healthy by then is rolled back; or off
  *     priority: 10                   default 0: a higher priority may preempt it
- *     sla: {available: 99.9 %, latency_p95: 200ms}   the SLOs for `kith report`; default: none
+ *     sla: {available: 99.9 %, latency_p95: 200ms}   the SLOs for `kith metrics report`; default: none
  *     mesh: http                     or tcp: it gets an address of its own on each host, see mesh_keys.h
  *     env: {REDIS: "${endpoint.redis}"}
  *     files: {app.conf: "listen ${port.http}"}     see file_keys.h

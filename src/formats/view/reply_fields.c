@@ -217,7 +217,7 @@ static const struct column event_items[] = {
 };
 static COLUMNS(event, event_info);
 
-/* In the form that `kith undo` accepts. */
+/* In the form that `kith change undo` accepts. */
 static json_t *conflict_id(const void *item)
 {
     const struct conflict_info *c = item;

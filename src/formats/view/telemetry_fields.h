@@ -1,6 +1,6 @@
 #ifndef KITH_VIEW_TELEMETRY_FIELDS_H
 #define KITH_VIEW_TELEMETRY_FIELDS_H
-/* The output of `kith telemetry`. In JSON the settings have the form that PUT /api/v1/telemetry takes. */
+/* The output of `kith cluster telemetry`. In JSON the settings have the form that PUT /api/v1/telemetry takes. */
 #include "core/wire/gen/telemetry.h"
 #include "formats/view/column.h"
 

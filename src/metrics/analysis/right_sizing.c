@@ -175,8 +175,9 @@ void right_sizing_print_total(struct buf *out, const struct right_sizing_total *
         buf_printf(out, "%s%s %lld MiB", total->cpu_millis ? ", " : "",
                    total->memory_mib > 0 ? "frees" : "takes", llabs((long long)total->memory_mib));
     if (total->cpu_millis || total->memory_mib)
-        buf_str(out,
-                " of schedulable capacity: `kith advise --apply` applies this without a restart\n");
+        buf_str(
+            out,
+            " of schedulable capacity: `kith metrics advise --apply` applies this without a restart\n");
 }
 
 /* ---- disks ---- */

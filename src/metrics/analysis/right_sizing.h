@@ -1,7 +1,8 @@
 #ifndef KITH_METRICS_ANALYSIS_RIGHT_SIZING_H
 #define KITH_METRICS_ANALYSIS_RIGHT_SIZING_H
 /*
- * The advice of `kith advise`: the resources that a service should request, and when a host's disk will be full.
+ * The advice of `kith metrics advise`: the resources that a service should request, and when a host's disk will be
+ * full.
  *
  * Each host estimates the needs of its own instances (metrics/forecast/capacity.h). The advice for a service is the
  * largest estimate, rounded up to 0.01 CPU and 1 MiB. A request within 10 % of the advice is left alone.

@@ -318,7 +318,7 @@ static void inspect_with_retries(struct inspection *group, size_t n, struct aren
 const char *image_inspect_advice(const char *error, struct bytes reference, struct arena *mem)
 {
     if (strstr(error, "unsupported docker v2s2 media type"))
-        return "; skopeo rejects its mix of Docker and OCI media types, so pull it with Docker and send it with `kith push`";
+        return "; skopeo rejects its mix of Docker and OCI media types, so pull it with Docker and send it with `kith images push`";
     return registry_login_advice(error, reference, mem);
 }
 

@@ -1,8 +1,8 @@
 #ifndef KITH_RUNNER_CONNECT_H
 #define KITH_RUNNER_CONNECT_H
 /*
- * `kith-run connect PID ADDRESS PORT`, for `kith forward`: connects standard input and output to a TCP port in the
- * network namespace of a process, or of the host if PID is 0. It tries ADDRESS, and then 127.0.0.1.
+ * `kith-run connect PID ADDRESS PORT`, for `kith service forward`: connects standard input and output to a TCP port in
+ * the network namespace of a process, or of the host if PID is 0. It tries ADDRESS, and then 127.0.0.1.
  */
 
 /* Returns the exit status. */

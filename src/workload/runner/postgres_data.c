@@ -396,7 +396,7 @@ static const char *explain_mismatch(const struct survey *s, const struct cluster
                   "To dump and load them while it is stopped, use --upgrade-data " BYTES_FMT,
                   BYTES_ARG(options->service))
         : has_retained
-            ? "`kith rollback SERVICE VERSION --with-data` returns to those from before the upgrade, and `kith rollout` lists the versions"
+            ? "`kith service rollback SERVICE VERSION --with-data` returns to those from before the upgrade, and `kith service rollout` lists the versions"
             : "Kith does not downgrade them";
 
     return arena_printf(s->mem, "PostgreSQL %s cannot open the data of version %s. %s", s->major,

@@ -81,7 +81,7 @@ bool wal_replay_check_version(struct backup_job *job, const struct restic_snapsh
                job,
                "the snapshot %.*s is of another major version of PostgreSQL than the "
                "running server, so nothing was changed. Return to that version first, as "
-               "with `kith rollback --with-data`, or stop the service to restore it anyway",
+               "with `kith service rollback --with-data`, or stop the service to restore it anyway",
                RESTIC_SHORT_ID, snapshot->id);
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`kith messages on`, and what becomes of the bus's cluster-wide names when a project is deployed twice or changes."""
+"""`kith bus on`, and what becomes of the bus's cluster-wide names when a project is deployed twice or changes."""
 import ctypes
 import json
 import os
@@ -23,7 +23,7 @@ def the_bus_starts_without_a_restart(cluster):
     """The hosts have only Debian 12's server, which is enough for one. For three, they download a newer one."""
     first = cluster.peers[0]
     pid = first.pid
-    expect_in("the remedy", "kith messages on", first.kith("messages", check=False).stderr)
+    expect_in("the remedy", "kith bus on", first.kith("messages", check=False).stderr)
     expect_in("without a server", "kith logs kith-nats", first.kith("messages", "on", check=False, timeout=120).stderr)
     expect_in("the cause", "needs nats-server", first.kith("logs", "kith-nats"))
     shutil.copy(fetched(["nats-server"], "usr/sbin/nats-server"), PROGRAMS)

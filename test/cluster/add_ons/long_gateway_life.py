@@ -17,7 +17,7 @@ from networked import inside  # noqa: E402
 
 FUNCTIONS = {"once": {"path": "/work"}, "again": {"path": "/work", "idempotent": True}, "pure": {"path": "/work", "pure": True}}
 PORT = 297
-REMEDY = "kith messages on"
+REMEDY = "kith bus on"
 
 
 def shop(lab: GatewayLab, label: str = "1") -> dict[str, Any]:

@@ -153,7 +153,7 @@ def new_volumes_displace_no_backup(lab):
     """After a failed restore, a release starts the stack empty. Its backups are then refused."""
     lab.kith("down", "shop", "--volumes")
     lab.kith("secret", "set", "backup-password", lab.write("wrong", "wrong"))
-    lab.refusal("kith backups release -p shop", *deploy(lab), "--restore")
+    lab.refusal("kith instance skip-restore -p shop", *deploy(lab), "--restore")
     lab.kith("secret", "set", "backup-password", str(lab.password))
     lab.kith("backups", "release", "-p", "shop")
     expect("the files", run(lab, "shop-db", "find /rows /own -type f"), [])

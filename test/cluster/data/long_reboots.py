@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""long_reboots.py [STEP...]: `kith reboot` on three servers, under visitors who honour DNS and a client of PostgreSQL.
+"""long_reboots.py [STEP...]: `kith host reboot` on three servers, under visitors who honour DNS and a client of PostgreSQL.
 
 Debian's knot serves the name. The test plays each server's init system.
 """
@@ -180,7 +180,7 @@ def the_window_reboots_a_host_that_needs_it(shop):
     shop.await_protection()
     previous = {row["id"] for row in shop.hosts.query("operations")}
     shop.named("h3").shell("touch /run/reboot-required")
-    wait("the notice", lambda: "kith reboot" in shop.hosts.kith("status"), 120, 1)
+    wait("the notice", lambda: "kith host reboot" in shop.hosts.kith("status"), 120, 1)
     minute = time.gmtime(time.time() + 70).tm_min
     expect_in("the window", "first opens in", shop.hosts.kith("reboot", "window", f"{minute} * * * *", "--for", "30m"))
     rebooted = play_init(shop, lambda: find_round(shop)["id"] not in previous and find_round(shop)["state"] == "succeeded")

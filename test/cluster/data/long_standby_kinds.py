@@ -96,7 +96,7 @@ class StandbyCluster(Pair):
         self.swap()
 
     def choose_copy(self):
-        expect_in("the problem", "`kith takeover shop --force`", self.site.volume(VOLUME)["problem"])
+        expect_in("the problem", "`kith realm takeover shop --force`", self.site.volume(VOLUME)["problem"])
         self.standby.cluster.run("takeover", "shop", "--force", "--wait")
         self.swap()
 

@@ -44,9 +44,9 @@ def while_a_host_is_away(cluster):
 
 
 def people(cluster):
-    """Another person's key works again after `kith key renew`; a copy of the folder from before rotates nothing."""
+    """Another person's key works again after `kith auth key renew`; a copy of the folder from before rotates nothing."""
     own = ("--dir", path(cluster, "person"))
-    wait("the refusal", lambda: "kith key renew" in says(cluster, "members", *own), 60)
+    wait("the refusal", lambda: "kith auth key renew" in says(cluster, "members", *own), 60)
     expect_in("another file", "is not the file", says(cluster, "key", "renew", path(cluster, "person.token"), *own))
     cluster.kith("key", "renew", os.path.join(cluster.operator, "rotations"), *own)
     wait("the renewed key to work", lambda: "h2" in says(cluster, "members", *own), 60)

@@ -38,7 +38,7 @@ def follow_advice(p: Project, advice: str) -> None:
 
 
 def a_stateless_service(cluster: Any) -> None:
-    follow_advice(change_constraint(cluster, "plain", "", "move plain-app"), "move plain-app")
+    follow_advice(change_constraint(cluster, "plain", "", "instance move plain-app"), "instance move plain-app")
 
 
 def a_service_with_a_volume(cluster: Any) -> None:

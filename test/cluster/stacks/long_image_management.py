@@ -127,7 +127,7 @@ def a_rollback_goes_to_any_kept_version(cluster):
     must(cluster, "rollback", "b-web", wanted["id"])
     wait_versions(cluster, "b-web", ["1"] * 3)
     status, output = kith(cluster, "rollback", "b-web", "0" * 26)
-    expect("an unknown version: " + output, (status != 0, "kith rollout" in output), (True, True))
+    expect("an unknown version: " + output, (status != 0, "kith service rollout" in output), (True, True))
 
 
 def placement_knows_the_architecture(cluster):

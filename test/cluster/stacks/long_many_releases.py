@@ -56,8 +56,8 @@ def the_last_five_survive_a_prune(cluster):
 def a_rollback_needs_its_image(cluster):
     """The refusal restarts nothing, and its remedy works."""
     before = [i["pid"] for i in running(cluster, "shop-web")]
-    has(cluster.workstation.kith("rollback", "shop-web", cluster.versions[0], status=1), "app:c0@", "`kith push`")
-    has(cluster.workstation.kith("release", "rollback", "251", status=1), "app:c250@", "`kith push`")
+    has(cluster.workstation.kith("rollback", "shop-web", cluster.versions[0], status=1), "app:c0@", "`kith images push`")
+    has(cluster.workstation.kith("release", "rollback", "251", status=1), "app:c250@", "`kith images push`")
     expect("the process", [i["pid"] for i in running(cluster, "shop-web")], before)
     push(cluster, 0)
     cluster.workstation.kith("rollback", "shop-web", cluster.versions[0], "--wait")

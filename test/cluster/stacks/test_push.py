@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`kith deploy` with `build:`, and `kith push`, on three hosts without a registry. The containers use the host's network."""
+"""`kith deploy` with `build:`, and `kith images push`, on three hosts without a registry. The containers use the host's network."""
 import contextlib
 import glob
 import json
@@ -236,8 +236,8 @@ def pushed_images_need_no_registry(cluster):
     expect("copies of the versions", [min(copies(d), 2) for d in digests], [2] * 4)
     w.kith("rollback", "app")
     runs(cluster, "app", b"3")
-    has(w.kith("deploy", status=1), "push it with `kith push`")
-    has(apply(w, "other", "pushed:cluster/absent", status=1), "push it with `kith push`")
+    has(w.kith("deploy", status=1), "push it with `kith images push`")
+    has(apply(w, "other", "pushed:cluster/absent", status=1), "push it with `kith images push`")
     w.kith("rm", "app")
 
 
@@ -324,10 +324,10 @@ def mixed_media_types_are_explained(cluster):
     registry.RequestHandlerClass = Handler
     image = "127.0.0.1:%d/web:1" % registry.server_port
     compose(w, image=image)
-    has(w.kith("deploy", status=1), "unsupported docker v2s2 media type", "send it with `kith push`")
+    has(w.kith("deploy", status=1), "unsupported docker v2s2 media type", "send it with `kith images push`")
     apply(w, "mixed", image, count=0)
     w.kith("scale", "mixed", "1")
-    wait("the advice", lambda: "send it with `kith push`" in w.kith("why", "mixed"), 60)
+    wait("the advice", lambda: "send it with `kith images push`" in w.kith("why", "mixed"), 60)
     w.kith("rm", "mixed")
     registry.shutdown()
 

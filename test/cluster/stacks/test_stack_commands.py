@@ -93,7 +93,7 @@ def unknown_names_fail(cluster):
         p.kith("exec", name, "--", "true", status=1)
     has(piped(p, "logs", "app", "--tail", "20")[2], "-n 20")
     has(p.kith("rollback", "names", status=1), "`kith release rollback -p names`")
-    has(p.kith("undo", status=2), "`kith commands`")
+    has(p.kith("undo", status=2), "`kith change ls`")
     has(p.kith("down", "nmaes", status=1), "there is no stack nmaes", "did you mean names?")
     has(p.kith("down", "app", status=1), "app is a service of the stack names")
     for words in (("scale", "apq", "3"), ("logs", "apq"), ("rename", "app", "other"),

@@ -145,7 +145,7 @@ def takeover_rollback(world: World) -> None:
 
 
 def expect_refusal(world: World, reason: str) -> None:
-    """`kith verify` has to fail for that reason, and a takeover must then stop nothing."""
+    """`kith realm verify` has to fail for that reason, and a takeover must then stop nothing."""
     via = next(server for server in world.remote if server.daemon)
 
     def unexplained() -> str:
@@ -181,7 +181,7 @@ def takeover_from_dead_host(world: World) -> None:
     incident = world.incidents[-1]
     for role in filter(incident.hits, STORES.values()):
         world.permit_loss(role, max(incident.copied_until(), claimed), retained=True)
-    demand(world, "remedy", "takeover", persists(lambda: f"`kith takeover {STACK} --force`" not in " ".join(status_problems(world))))
+    demand(world, "remedy", "takeover", persists(lambda: f"`kith realm takeover {STACK} --force`" not in " ".join(status_problems(world))))
     take_over(world, "--force")
     demand(world, "no-recovery", "site", await_service(world))
     repair(world)

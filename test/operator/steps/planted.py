@@ -20,7 +20,7 @@ LIES = {
     "never-healthy": """*status) echo '{"ok": false, "checks": [{"check": "", "result": "failed", "text": "", "advice": ""}]}'""",
     "idle-restart": "*restart*) true",
     "silent-restart": "*restart*) sleep 32; false",
-    "failing-forget": "*forget*) false",
+    "failing-forget": "*host*' rm h'*) false",
     "nothing-retained": "*retained*) echo []",
     "failing-prune": "*prune*) false",
 }
@@ -32,7 +32,7 @@ CONTROLS = {
         ["failed images-prune", "leftover process", "leftover mount", "leftover rule", "leftover image"],
     "plant-lie always-healthy\nplant-outage": ["false-health orders", "no-recovery site"],
     "plant-lie never-healthy": ["false-alarm status"],
-    "plant-lie failing-forget\nreplace-host other": ["remedy forget"],
+    "plant-lie failing-forget\nreplace-host other": ["remedy rm"],
     "copies automatic\nplant-manual-failover\npower-off db\nhold": ["no-failover orders"],
     "copies automatic\ncrash worker\nplant-failover": ["needless-failover orders", "lost-write orders"],
     "plant-silence tunnel-blocked\nblock-tunnel db\nhold": ["no-alert block-tunnel"],

@@ -5,7 +5,7 @@
  *
  * A consumer has the same settings whatever its declaration says, because the gateways apply deadlines, tries and
  * backoff themselves (job_policy.h). They renew their hold on a job while they work on it, so the jobs of a lost host
- * return after JOB_LEASE. The declared settings are only recorded in the consumer's description, for `kith queue`.
+ * return after JOB_LEASE. The declared settings are only recorded in the consumer's description, for `kith bus queue`.
  *
  * A json_t that is returned is a new reference. `info` is JetStream's description of a stream or consumer.
  */

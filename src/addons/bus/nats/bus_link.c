@@ -235,7 +235,7 @@ bool bus_report_if_growing(struct bus_link *b, struct bytes name)
 
     if (value.len)
         kith_failed(BYTES_FMT " cannot be used while the message bus grows: try again in a moment. "
-                              "If that was interrupted, run again: kith messages grow " BYTES_FMT,
+                              "If that was interrupted, run again: kith bus grow " BYTES_FMT,
                     BYTES_ARG(name), BYTES_ARG(bus_growing_location(value)));
     return value.len > 0;
 }
@@ -249,9 +249,10 @@ int bus_fail_unroutable(struct bus_link *b, struct bytes subject)
                            ": the other cluster must export it with `kith bridge export NAME "
                            "--queues QUEUE`; it appears here a few seconds later",
                            BYTES_ARG(subject));
-    return kith_failed("no queue or stream accepts " BYTES_FMT
-                       ": create one with `kith queue new NAME` or `kith stream new NAME`",
-                       BYTES_ARG(subject));
+    return kith_failed(
+        "no queue or stream accepts " BYTES_FMT
+        ": create one with `kith bus queue create NAME` or `kith bus stream create NAME`",
+        BYTES_ARG(subject));
 }
 
 struct publish_batch {

@@ -337,7 +337,7 @@ static int check_queue_exists(struct bus_link *b, const char *name)
         return kith_failed("%s: %s", name, refusal.text);
     return bus_report_if_growing(b, bytes_str(name))
                ? KITH_FAILED
-               : kith_failed("there is no queue %s: `kith queue` lists them", name);
+               : kith_failed("there is no queue %s: `kith bus queue` lists them", name);
 }
 
 int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count)

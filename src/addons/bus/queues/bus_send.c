@@ -199,14 +199,14 @@ static int find_subject(struct bus_link *b, const char *to, const char *priority
         status = kith_failed(
             strchr(to, '@')
                 ? "%s is closed: it is no longer exported, or a residency rule blocks it"
-                : "%s is closed: its realm has moved to another cluster, see `kith standby`",
+                : "%s is closed: its realm has moved to another cluster, see `kith realm ls`",
             to);
     } else if (first && priority) {
         status = ranked
                      ? KITH_DONE
                      : kith_failed(
-                           "%s has no priorities: only a new queue can have them, with `kith queue "
-                           "new NAME --priorities`",
+                           "%s has no priorities: only a new queue can have them, with `kith bus "
+                           "queue create NAME --priorities`",
                            to);
         buf_printf(ret, ".%s", priority);
     } else if (first && strpbrk(first, "*>")) {

@@ -182,7 +182,7 @@ int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t
     json_t *result = describe_common(info);
 
     if (queue && !bus_is_queue(info))
-        status = kith_failed("%s is a stream, not a queue: `kith stream %s`", name, name);
+        status = kith_failed("%s is a stream, not a queue: `kith bus stream %s`", name, name);
     else if (bus_is_queue(info))
         status = describe_queue(b, result, info, name);
     json_decref(info);
@@ -245,7 +245,7 @@ int bus_stream_remove(struct bus_link *b, const char *name, bool queue)
     json_t *info = bus_api_try(b, what, NULL, &refusal);
 
     if (info && bus_is_queue(info) != queue)
-        status = kith_failed("%s is a %s: `kith %s rm %s`", name, other, other, name);
+        status = kith_failed("%s is a %s: `kith bus %s rm %s`", name, other, other, name);
     else if (info)
         status =
             bus_audit_change(b, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM, name);

@@ -10,8 +10,8 @@
 /* KITH_USAGE unless it is a valid name for a stream or queue. */
 int bus_check_name(const char *name);
 
-/* On success *ret is a new object, or a new array of such objects, with the fields that `kith queue -o json` prints.
- * The list omits the streams that Kith itself uses, except that of dead letters. */
+/* On success *ret is a new object, or a new array of such objects, with the fields that `kith bus queue -o json`
+ * prints. The list omits the streams that Kith itself uses, except that of dead letters. */
 int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t **ret);
 int bus_stream_describe_all(struct bus_link *b, bool queues, json_t **ret);
 

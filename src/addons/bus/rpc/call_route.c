@@ -69,7 +69,7 @@ bool call_route_first(struct call_route *ret, const struct function_book *b, str
     ret->function = function_book_find(b, ret->target.name);
     if (!target.len || !memchr(target.data, '@', target.len) || subject_is_valid(target))
         return true;
-    buf_str(why, "no service declares it: `kith functions` lists the available functions");
+    buf_str(why, "no service declares it: `kith bus functions` lists the available functions");
     return false;
 }
 

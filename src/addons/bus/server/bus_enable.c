@@ -1,4 +1,4 @@
-/* `kith messages on`: starts the bus on hosts whose daemons have no setting for it. */
+/* `kith bus on`: starts the bus on hosts whose daemons have no setting for it. */
 #include "addons/bus/nats/bus_link.h"
 #include "client/connection/wait.h"
 #include "core/control/services/bus.h"
@@ -35,7 +35,7 @@ static int apply_servers(struct connection *conn)
         kith_progress(
             servers > 1
                 ? "starting the message bus on three hosts"
-                : "starting the message bus on one host; with three, `kith messages grow` replicates it");
+                : "starting the message bus on one host; with three, `kith bus grow` replicates it");
     return status;
 }
 

@@ -1,5 +1,5 @@
 /*
- * `kith messages grow`: turns one server of the message bus into three. A clustered server cannot use a standalone
+ * `kith bus grow`: turns one server of the message bus into three. A clustered server cannot use a standalone
  * server's streams, so all streams are saved to files, deleted and restored:
  *
  * 1. Each stream's configuration is written to NAME.json. Then the stream is parked on an unused subject. Publishers
@@ -49,10 +49,9 @@ static int park_stream(struct grow *g, const char *name, const json_t *config)
     int status = KITH_DONE;
 
     if (!known && first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
-        status =
-            kith_failed("%s was closed by a `kith messages grow` with another directory, which has "
-                        "the only record of its subjects: run that one again, or remove %s",
-                        name, name);
+        status = kith_failed("%s was closed by a `kith bus grow` with another directory, which has "
+                             "the only record of its subjects: run that one again, or remove %s",
+                             name, name);
     } else if (!known) {
         char *text = json_dumps(config, JSON_INDENT(2));
         int r = file_write(buf_cstr(&path), bytes_str(text), 0600);

@@ -1,4 +1,4 @@
-/* Allows only one run of `kith messages grow` at a time, with the same directory from start to end (bus_growing.h). */
+/* Allows only one run of `kith bus grow` at a time, with the same directory from start to end (bus_growing.h). */
 #include "addons/bus/server/bus_grow.h"
 #include "addons/bus/server/bus_growing.h"
 #include "core/wire/gen/key.h"
@@ -34,8 +34,7 @@ static int lock_directory(const char *dir)
     if (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
         return KITH_DONE;
     close(fd);
-    return kith_failed("another `kith messages grow` is running in %s: wait until it has finished",
-                       dir);
+    return kith_failed("another `kith bus grow` is running in %s: wait until it has finished", dir);
 }
 
 /* The run's id is stored in the directory, so that a copy on another host can resume the run. */
@@ -87,7 +86,7 @@ static int write_key(struct grow *g, struct bytes id)
     if (bytes_equal(bus_growing_id(other), id))
         return KITH_DONE;
     return kith_failed("an earlier run with another directory has not finished, and the messages "
-                       "are in that directory. Run: kith messages grow " BYTES_FMT
+                       "are in that directory. Run: kith bus grow " BYTES_FMT
                        ". If it is permanently lost, --force continues without it",
                        BYTES_ARG(bus_growing_location(other)));
 }

@@ -1,4 +1,4 @@
-/* The last step of `kith messages grow`: restores the saved streams on three servers. */
+/* The last step of `kith bus grow`: restores the saved streams on three servers. */
 #include "addons/bus/server/bus_grow.h"
 #include "lib/os/file.h"
 
@@ -40,7 +40,7 @@ static int free_stream_name(struct grow *g, const char *name)
     if (ours)
         return ALREADY_RESTORED;
     kith_failed("%s was recreated meanwhile, and has messages. Restoring would replace them: save "
-                "the new ones with `kith receive %s`, then run `kith %s rm %s`",
+                "the new ones with `kith bus receive %s`, then run `kith bus %s rm %s`",
                 name, name, queue ? "queue" : "stream", name);
     return NAME_CONFLICT;
 }

@@ -43,6 +43,6 @@ void bus_growing_warn(struct bytes value)
     if (value.len)
         kith_progress(
             "warning: the message bus is growing, so queues and streams are closed or missing. "
-            "If that was interrupted, run again: kith messages grow " BYTES_FMT,
+            "If that was interrupted, run again: kith bus grow " BYTES_FMT,
             BYTES_ARG(bus_growing_location(value)));
 }

@@ -1,5 +1,5 @@
 /*
- * `kith messages join`: connects topics of `kith publish` with the message bus subjects of the same names. The service
+ * `kith bus join`: connects topics of `kith topic publish` with the message bus subjects of the same names. The service
  * BUS_TOPICS forwards messages with one process for each direction, so that neither blocks the other.
  *
  * There are no loops. Messages from the bus are marked in Kith, and not delivered to the forwarder. Messages from Kith

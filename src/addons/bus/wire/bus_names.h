@@ -15,7 +15,7 @@
 #define BUS_CALLS   "KITH-CALLS"   /* The queue of asynchronous calls. */
 #define BUS_CALL    "_CALL"        /* Its subject. */
 
-#define BUS_PARKED "kith-grow" /* Subject prefix of a stream that `kith messages grow` is saving. */
+#define BUS_PARKED "kith-grow" /* Subject prefix of a stream that `kith bus grow` is saving. */
 #define BUS_CLOSED "_CLOSED."  /* Subject prefix of a queue that is closed to publishers. */
 
 /* Suffix of QUEUE@CLUSTER for the standby copy of a realm's queue. */

@@ -1,4 +1,4 @@
-/* What an instance should be given of a host, by what it used: as `kith advise` says, and put into effect by one button. */
+/* What an instance should be given of a host, by what it used: as `kith metrics advise` says, and put into effect by one button. */
 import {confirm, run} from "./actions.js";
 import {button, panel, said} from "./parts.js";
 import {hostsOf} from "./series.js";

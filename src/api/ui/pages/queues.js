@@ -70,7 +70,7 @@ function leftOut(hosts) {
     const answers = hosts.map((node) => lately(node, [`instance/${BUS}/*/left_out`]).data);
     const most = Math.max(0, ...answers.flatMap((data) => data?.series || []).map((s) => latest(s.values) || 0));
     return most ? h("p", {class: "facts"}, `The history has no room for ${count(most, "more queue or stream", "more queues and streams")}. `,
-        h("code", null, "kith queue"), " and ", h("code", null, "kith stream"), " list all of them.") : null;
+        h("code", null, "kith bus queue"), " and ", h("code", null, "kith bus stream"), " list all of them.") : null;
 }
 
 /**
@@ -86,7 +86,7 @@ export function queuesAndStreams() {
     const all = rows(answers);
     if (!all.length)
         return [panel("Queues and streams", asked.length && !answers.length ? missing(asked[0], openSignIn)
-            : empty("There are none, or ", serviceLink(BUS), " is not working. A queue created with ", h("code", null, "kith queue new"), " appears within 20 seconds."))];
+            : empty("There are none, or ", serviceLink(BUS), " is not working. A queue created with ", h("code", null, "kith bus queue create"), " appears within 20 seconds."))];
     return [
         sheet("Queues", all.filter((row) => row.kind === "queue"), {Queue: named, Waiting: cell("waiting"), Taken: cell("taken"), ...COMMON}),
         sheet("Streams", all.filter((row) => row.kind === "stream"), {Stream: named, Messages: cell("messages"), ...COMMON}),

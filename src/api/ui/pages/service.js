@@ -139,7 +139,7 @@ function versions(rollout) {
 /* ---- checks ---- */
 
 /**
- * How a check went, as `kith check` tells it.
+ * How a check went, as `kith instance check` tells it.
  * @param {{instance: string, node_name: string, ok: boolean | null, took_ms: number | null, output: string, problem: string}} r
  */
 function result(r) {

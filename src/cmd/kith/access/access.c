@@ -46,7 +46,7 @@ int kith_role_show(struct kith *k)
     int status;
 
     if (!request.name.len)
-        return kith_usage(k, "NAME must be a role that `kith role list` shows");
+        return kith_usage(k, "NAME must be a role that `kith auth role ls` shows");
     if (object_is_requested(k))
         return cli_request_show(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, VIEW_ONE);
     const struct role_list *response =
@@ -84,8 +84,9 @@ static int read_request(struct kith *k, struct put_token *ret)
                          &token->roles, &token->roles_n, &k->mem))
         return kith_usage(k, "--role: at most %d roles", TOKEN_ROW_ROLES_MAX_ITEMS);
     if (!token->roles_n)
-        return kith_usage(k, "give the token a role, such as --role viewer: `kith role list` lists "
-                             "them");
+        return kith_usage(k,
+                          "give the token a role, such as --role viewer: `kith auth role ls` lists "
+                          "them");
     if (path && !args_has(&k->args, FLAG_FORCE) && access(path, F_OK) == 0)
         return kith_failed("%s already exists: use another file, or replace it with --force", path);
     return cli_parse_ack(k, &ret->ack);
@@ -159,10 +160,11 @@ int kith_token_revoke(struct kith *k)
     int status = cli_parse_ack(k, &request.ack);
 
     if (!request.token.len)
-        return kith_usage(k, "give a NAME or ACCESSOR that `kith token list` shows");
+        return kith_usage(k, "give a NAME or ACCESSOR that `kith token ls` shows");
     if (bytes_starts(request.token, bytes_str(BEARER_PREFIX)) && request.token.len > 64)
-        return kith_usage(k, "give its name or accessor, not the token itself: `kith whoami` with "
-                             "the token in $KITH_TOKEN shows them");
+        return kith_usage(
+            k, "give its name or accessor, not the token itself: `kith auth whoami` with "
+               "the token in $KITH_TOKEN shows them");
     return status ? status : cli_request_show(k, WIRE_REVOKE_TOKEN, &request, WIRE_DONE, VIEW_LIST);
 }
 

@@ -1,4 +1,4 @@
-/* `kith issuer`: the commands for OpenID Connect issuers. */
+/* `kith auth issuer`: the commands for OpenID Connect issuers. */
 #include "api/oidc/issuer.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"

@@ -1,5 +1,5 @@
-/* The commands about the keys of a cluster and of its users, and `kith token new`. The ring key is the server key
- * that all hosts share. Only the token of a founder, one of the cluster's first hosts, contains its secret. */
+/* The commands about the keys of a cluster and of its users, and `kith cluster join-token`. The ring key is the server
+ * key that all hosts share. Only the token of a founder, one of the cluster's first hosts, contains its secret. */
 #include "client/admin/credentials.h"
 #include "client/admin/key_recovery.h"
 #include "client/admin/key_rotation.h"
@@ -35,7 +35,7 @@ int kith_cluster_init(struct kith *k)
     else
         buf_printf(
             &k->out,
-            "created cluster %s. Next: kith token new --founder --out token, then on the first "
+            "created cluster %s. Next: kith cluster join-token --founder --out token, then on the first "
             "host kithd --token token\n",
             ulid_text(&keys.cluster).s);
     return kith_print(k);
@@ -55,9 +55,9 @@ int kith_cluster_rotate(struct kith *k)
             &k->mem,
             "the cluster has new keys; hosts switch within seconds (`kith cluster keys`), "
             "and existing join tokens are invalid. Back up the operator's directory again, "
-            "and give %s to every user who has their own key, for `kith key renew`. Existing "
+            "and give %s to every user who has their own key, for `kith auth key renew`. Existing "
             "API tokens no longer work with `kith -a`: create them again, and restart "
-            "services that use theirs that way. People keep their access until `kith key revoke`. %s",
+            "services that use theirs that way. People keep their access until `kith auth key revoke`. %s",
             notice,
             options.addons ? "The message bus and its users restart, and bridges reconnect"
                            : "The message bus and bridges keep their keys, unless you add --all"))};

@@ -37,7 +37,7 @@ static int read_token(const char *path, struct buf *ret)
     operator_dir_trim_token(ret);
     if (!ret->len || memchr(ret->data, '\n', ret->len))
         return kith_failed("this is not an API token from `kith token create`, which is one "
-                           "line. A join token is for `kith key new` or kithd --token");
+                           "line. A join token is for `kith auth key create` or kithd --token");
     return KITH_DONE;
 }
 
@@ -89,7 +89,7 @@ static const json_t *choose_issuer(const json_t *all, const char *name)
         kith_progress("name one of this cluster's issuers after the URL:%s", buf_cstr(&names));
     else
         kith_progress(
-            "this cluster trusts no issuer: an admin can add one with `kith issuer apply`");
+            "this cluster trusts no issuer: an admin can add one with `kith auth issuer apply`");
     buf_deinit(&names);
     return NULL;
 }

@@ -1,4 +1,4 @@
-/* `kith backup`, which saves the cluster state. */
+/* `kith cluster backup`, which saves the cluster state. */
 #include "client/admin/state_download.h"
 #include "client/remote/ssh.h"
 #include "cmd/kith/cli_request.h"

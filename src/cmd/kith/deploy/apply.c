@@ -1,4 +1,4 @@
-/* `kith validate` and `kith apply`. */
+/* `kith service validate` and `kith apply`. */
 #include "client/connection/wait.h"
 #include "client/deploy/digests.h"
 #include "client/deploy/preview.h"

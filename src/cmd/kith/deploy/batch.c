@@ -1,4 +1,5 @@
-/* `kith batch`, conditional single commands, and `kith blame`, `kith refs` and `kith registry`. */
+/* `kith change batch`, conditional single commands, and `kith service blame`, `kith debug refs` and `kith cluster
+ * state`. */
 #include "cmd/kith/deploy/batch.h"
 
 #include "client/connection/wait.h"
@@ -41,7 +42,7 @@ static int read_conditions(struct kith *k, struct batch_step *step, struct ulid 
         if (ulid_parse(&depends[i], ids[i]))
             return kith_usage(k,
                               "--depends " BYTES_FMT
-                              ": a command's id has 26 characters, as `kith commands` prints them",
+                              ": a command's id has 26 characters, as `kith change ls` prints them",
                               BYTES_ARG(ids[i]));
     }
     step->depends = depends;
@@ -128,7 +129,7 @@ int kith_batch_cancel(struct kith *k)
     struct cancel_batch request;
 
     if (ulid_parse(&request.batch, bytes_str(kith_word(k, 0))))
-        return kith_usage(k, "a batch's id has 26 characters, as `kith commands` prints them");
+        return kith_usage(k, "a batch's id has 26 characters, as `kith change ls` prints them");
     return cli_request_show(k, WIRE_CANCEL_BATCH, &request, WIRE_DONE, VIEW_LIST);
 }
 

@@ -204,7 +204,8 @@ int kith_rollback(struct kith *k)
         return change_service(k, request);
     if (version &&
         (ulid_parse(&request.version, bytes_str(version)) != 0 || ulid_is_zero(&request.version)))
-        return kith_usage(k, "VERSION is an id that `kith rollout %s` lists", kith_word(k, 0));
+        return kith_usage(k, "VERSION is an id that `kith service rollout %s` lists",
+                          kith_word(k, 0));
     const struct rollout *rollout =
         cli_request(k, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str(kith_word(k, 0))},
                     WIRE_ROLLOUT, &status);
@@ -254,12 +255,13 @@ int kith_data(struct kith *k)
     if (!lineage)
         return cli_request_show(k, WIRE_GET_DATA, &request, WIRE_DATA_LIST, VIEW_LIST);
     if (!service)
-        return kith_usage(k, "name the service: `kith data SERVICE --remove LINEAGE`");
+        return kith_usage(k, "name the service: `kith instance data SERVICE --remove LINEAGE`");
     if (ulid_parse(&drop.lineage, bytes_str(lineage)))
-        return kith_usage(k,
-                          "'%s' is not a lineage: a lineage has 26 characters, as `kith data %s` "
-                          "prints them",
-                          lineage, service);
+        return kith_usage(
+            k,
+            "'%s' is not a lineage: a lineage has 26 characters, as `kith instance data %s` "
+            "prints them",
+            lineage, service);
     return change_service(k, drop);
 }
 
@@ -304,8 +306,8 @@ int kith_undo(struct kith *k)
     if (strlen(text) != 16 || *end)
         return kith_usage(
             k,
-            "'%s' is not a command or conflict id: give one that `kith commands` or `kith "
-            "conflicts` prints",
+            "'%s' is not a command or conflict id: give one that `kith change ls` or `kith "
+            "change conflicts` prints",
             text);
     return run_change_command(k, request);
 }

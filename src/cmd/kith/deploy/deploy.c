@@ -61,7 +61,7 @@ static void report_variables(const struct variable_list *stored)
         if (v->conflict)
             kith_progress(
                 "warning: " BYTES_FMT
-                " was edited on two hosts at once: see `kith conflicts`, and set it again",
+                " was edited on two hosts at once: see `kith change conflicts`, and set it again",
                 BYTES_ARG(v->name));
     }
     if (pending.len)
@@ -335,7 +335,7 @@ static int show_plan(struct kith *k, struct deploy_state *d)
         kith_progress("note: %s", note->key);
     report_steps(
         plan, overcommits_host, "warning",
-        "the new reservation does not fit on a replica's host; lower it, or use `kith move`");
+        "the new reservation does not fit on a replica's host; lower it, or use `kith instance move`");
     report_steps(
         plan, mixes_versions, "note",
         "the old and the new image overlap; if they must not, use one replica and `deploy.update_config.order: stop-first`");

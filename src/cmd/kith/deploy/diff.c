@@ -1,4 +1,4 @@
-/* `kith diff`, and `kith service`, which can print a service as a service file. */
+/* `kith service diff`, and `kith service`, which can print a service as a service file. */
 #include "client/deploy/digests.h"
 #include "client/deploy/preview.h"
 #include "client/deploy/upload.h"

@@ -113,7 +113,7 @@ int kith_flag_get(struct kith *k)
 
     if (!list || !list->flags_n)
         return list ? kith_failed(
-                          "there is no such flag, or you may not read it: `kith whoami` shows "
+                          "there is no such flag, or you may not read it: `kith auth whoami` shows "
                           "your permissions")
                     : status;
     return print_choice(k,

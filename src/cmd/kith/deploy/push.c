@@ -1,4 +1,4 @@
-/* `kith push`: send a local image to the cluster. */
+/* `kith images push`: send a local image to the cluster. */
 #include "client/deploy/pushing.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"

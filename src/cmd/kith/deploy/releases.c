@@ -1,4 +1,4 @@
-/* `kith releases`, `kith release show|rollback|cancel` and `kith auto-update`. */
+/* `kith releases`, `kith release show|rollback|cancel` and `kith release auto-update`. */
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"

@@ -152,7 +152,8 @@ int kith_bridge_join(struct kith *k)
 
     if (status == KITH_DONE && (armor_read(&token, TOKEN_ARMOR_LABEL, buf_bytes(&text)) ||
                                 token.len > JOIN_BRIDGE_TOKEN_MAX))
-        status = kith_failed("%s is not a token from `kith bridge new`, or it is incomplete", path);
+        status =
+            kith_failed("%s is not a token from `kith bridge create`, or it is incomplete", path);
     if (status == KITH_DONE)
         status = send_join_request(k, buf_bytes(&token), &request);
     keys_wipe(text.data, text.len);
@@ -168,7 +169,7 @@ int kith_bridge_export_here(struct kith *k)
     struct export_bridge request = {.name = bytes_str(kith_word(k, 0))};
 
     if (request.name.len > EXPORT_BRIDGE_NAME_MAX)
-        return kith_usage(k, "NAME must be a cluster that `kith bridges` shows");
+        return kith_usage(k, "NAME must be a cluster that `kith bridge ls` shows");
     if (!args_split_list(&k->args, FLAG_EXPORT, EXPORT_BRIDGE_SERVICES_MAX,
                          EXPORT_BRIDGE_SERVICES_MAX_ITEMS, &request.services, &request.services_n,
                          &k->mem) ||
@@ -199,7 +200,7 @@ int kith_bridge_rm(struct kith *k)
     struct remove_bridge request = {.name = bytes_str(kith_word(k, 0))};
 
     if (request.name.len > REMOVE_BRIDGE_NAME_MAX)
-        return kith_usage(k, "NAME must be a cluster that `kith bridges` shows");
+        return kith_usage(k, "NAME must be a cluster that `kith bridge ls` shows");
     return cli_request_show(k, WIRE_REMOVE_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
 }
 
@@ -210,7 +211,7 @@ int kith_bridge_probe(struct kith *k)
     int status;
 
     if (request.name.len > PROBE_BRIDGE_NAME_MAX)
-        return kith_usage(k, "@CLUSTER must be a cluster that `kith bridges` shows");
+        return kith_usage(k, "@CLUSTER must be a cluster that `kith bridge ls` shows");
     const struct bridge_probed *response =
         cli_request(k, WIRE_PROBE_BRIDGE, &request, WIRE_BRIDGE_PROBED, &status);
 

@@ -12,7 +12,7 @@ int kith_join(struct kith *k)
     return cli_request_show(k, WIRE_JOIN, &request, WIRE_DONE, VIEW_ONE);
 }
 
-/* Warns about data that will be unavailable after this host leaves. `kith drain` would have moved the data. */
+/* Warns about data that will be unavailable after this host leaves. `kith host drain` would have moved the data. */
 static void warn_of_stranded_data(struct kith *k)
 {
     struct conn_result reply =
@@ -23,7 +23,7 @@ static void warn_of_stranded_data(struct kith *k)
     struct ulid_text id = ulid_text(&((const struct info *)reply.response)->id);
 
     if (shutdown_warn_of_data(&k->conn, id.s))
-        kith_progress("these data stay on the host, because it leaves without a `kith drain`");
+        kith_progress("these data stay on the host, because it leaves without a `kith host drain`");
 }
 
 int kith_leave(struct kith *k)

@@ -5,7 +5,7 @@
 
 static int report_bad_name(struct kith *k)
 {
-    return kith_usage(k, "NAME must be a realm that `kith standby` shows");
+    return kith_usage(k, "NAME must be a realm that `kith realm ls` shows");
 }
 
 /* Returns false if an argument is too long. */
@@ -50,7 +50,7 @@ int kith_standby_new(struct kith *k)
 
     if (!read_name_args(k, &request.name, &request.bridge))
         return kith_usage(k, "expected NAME CLUSTER: a name for the realm, and a cluster that "
-                             "`kith bridges` shows");
+                             "`kith bridge ls` shows");
     if (!args_split_list(&k->args, FLAG_SERVICES, PUT_REALM_SERVICES_MAX,
                          PUT_REALM_SERVICES_MAX_ITEMS, &request.services, &request.services_n,
                          &k->mem))
@@ -71,7 +71,7 @@ int kith_standby_new(struct kith *k)
     request.definitions_only = args_has(&k->args, FLAG_DEFINITIONS_ONLY);
     request.arbiter = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
     if (request.arbiter.len > PUT_REALM_ARBITER_MAX)
-        return kith_usage(k, "--auto: CLUSTER must be one that `kith bridges` shows");
+        return kith_usage(k, "--auto: CLUSTER must be one that `kith bridge ls` shows");
     int status = cli_request_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
 
     return status == KITH_DONE && request.interval_ms ? verify_interval(k, request.name) : status;
@@ -83,7 +83,7 @@ int kith_standby_accept(struct kith *k)
 
     if (!read_name_args(k, &request.name, &request.bridge))
         return kith_usage(k, "expected NAME CLUSTER: the realm's name in that cluster, and a "
-                             "cluster that `kith bridges` shows");
+                             "cluster that `kith bridge ls` shows");
     return cli_request_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
 }
 

@@ -1,5 +1,5 @@
-/* The commands for data residency: `kith residency` and `kith cluster place`. A place is the geographic location of
- * a cluster, such as EU/DE. */
+/* The commands for data residency: `kith cluster residency` and `kith cluster place`. A place is the geographic
+ * location of a cluster, such as EU/DE. */
 #include "client/connection/operator_dir.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"

@@ -1,4 +1,4 @@
-/* `kith advise`: recommends resource requests and moves from the measured usage, and forecasts full disks. */
+/* `kith metrics advise`: recommends resource requests and moves from the measured usage, and forecasts full disks. */
 #include "client/admin/history_query.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"

@@ -70,9 +70,10 @@ int kith_impact(struct kith *k)
     if (response->services_n || !is_table_format(k))
         view_response(&k->out, WIRE_IMPACT_LIST, response, kith_style(k, VIEW_LIST));
     else
-        buf_str(&k->out,
-                "nothing would stay down; `kith what-if --lose HOST` shows what moves, and what "
-                "happens until then\n");
+        buf_str(
+            &k->out,
+            "nothing would stay down; `kith debug what-if --lose HOST` shows what moves, and what "
+            "happens until then\n");
     return kith_print(k);
 }
 
@@ -99,7 +100,7 @@ int kith_health(struct kith *k)
         kith_progress("showing the newest of %u results; -n %u shows all", response->results_n,
                       response->results_n);
     else if (report.kind == HEALTH_SUBJECT_SERVICE && report.items_n)
-        kith_progress("for the uptime and recent checks of an instance, run: kith health %s",
+        kith_progress("for the uptime and recent checks of an instance, run: kith debug health %s",
                       arena_str(&k->mem, report.items[0].name));
     return status;
 }

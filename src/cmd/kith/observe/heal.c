@@ -1,4 +1,4 @@
-/* `kith heal`: auto-remediation and its workflows. */
+/* `kith cluster heal`: auto-remediation and its workflows. */
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "formats/spec/heal_file.h"
@@ -18,7 +18,7 @@ int kith_heal(struct kith *k)
         view_response(&k->out, WIRE_HEAL_LIST, list, kith_style(k, VIEW_LIST));
     status = kith_print(k);
     if (is_table && !list->enabled)
-        kith_progress("auto-remediation is off: `kith heal on` turns it on");
+        kith_progress("auto-remediation is off: `kith cluster heal on` turns it on");
     else if (is_table && !list->heals_n)
         kith_progress("nothing needs remediation%s",
                       request.all ? ", and there were no earlier runs" : "");

@@ -1,4 +1,4 @@
-/* `kith plot`, `kith forecast` and `kith top`. */
+/* `kith metrics plot`, `kith metrics forecast` and `kith top`. */
 #include "client/admin/history_query.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/terminal.h"

@@ -1,4 +1,4 @@
-/* `kith probe`. It connects to each address separately, so it also works when the cluster does not. */
+/* `kith host probe`. It connects to each address separately, so it also works when the cluster does not. */
 #include "client/diagnose/probe_output.h"
 #include "client/libkith/address.h"
 #include "client/remote/ssh.h"

@@ -1,4 +1,4 @@
-/* `kith profile`: profiles running instances, and merges their profiles into one report. */
+/* `kith debug profile`: profiles running instances, and merges their profiles into one report. */
 #include "addons/profiler/profile_page.h"
 #include "addons/profiler/profile_sum.h"
 #include "addons/profiler/profile_targets.h"

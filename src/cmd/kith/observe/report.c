@@ -1,4 +1,4 @@
-/* `kith report`: the SLO attainment of services. A span is a reporting period, such as a day or a month. */
+/* `kith metrics report`: the SLO attainment of services. A span is a reporting period, such as a day or a month. */
 #include "client/admin/history_query.h"
 #include "cmd/kith/cli_request.h"
 #include "lib/os/file.h"

@@ -134,8 +134,8 @@ int kith_doctor(struct kith *k)
         return test_cluster(k);
     if ((args_has(&k->args, FLAG_ADDR) && !explicit_socket_path(k)) ||
         args_has(&k->args, FLAG_CONTEXT))
-        return kith_usage(k,
-                          "it checks the host that it runs on: run it there, or use `kith probe`");
+        return kith_usage(
+            k, "it checks the host that it runs on: run it there, or use `kith host probe`");
     if ((kith_word(k, 0) || access(path, F_OK) == 0) &&
         files_read_other(path, read_config, &config, &k->mem, "kithd cannot start with it"))
         return KITH_FAILED;

@@ -127,7 +127,7 @@ static bool find_subject(struct access_call *a, struct bytes name, struct author
         return rolebook_make_subject(r, name, &name, 1, ret);
     turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
               "there is no valid token or role " BYTES_FMT
-              ": `kith token list` and `kith role list` list them",
+              ": `kith token ls` and `kith auth role ls` list them",
               BYTES_ARG(name));
     return false;
 }
@@ -142,7 +142,7 @@ static bool evaluate_bridge_query(struct access_call *a, const struct check_perm
 
     if (!bridge_rows_find(a->turn, name, &bridge, &a->mem)) {
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
-                  "there is no bridge " BYTES_FMT ": `kith bridges` lists them", BYTES_ARG(name));
+                  "there is no bridge " BYTES_FMT ": `kith bridge ls` lists them", BYTES_ARG(name));
         return false;
     }
     if (r->required.object.prefix && r->required.object.kind != OBJECT_KIND_CLUSTER &&

@@ -287,7 +287,7 @@ static void batch_cancellation(struct needs *n, const void *request)
         NEED_ALL(SEE, CLUSTER);
 }
 
-/* `kith move --wait` follows its command, which names only the service and hosts. */
+/* `kith instance move --wait` follows its command, which names only the service and hosts. */
 static void commands(struct needs *n, const void *request)
 {
     const struct get_commands *r = request;

@@ -55,7 +55,7 @@ static bool refuse_standby_role(struct access_call *a, struct bytes role)
         return false;
     turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
               "the role " BYTES_FMT " belongs to the realm " BYTES_FMT
-              ", which is not active here: change it in " BYTES_FMT ", or see `kith standby`",
+              ", which is not active here: change it in " BYTES_FMT ", or see `kith realm ls`",
               BYTES_ARG(role), BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
     return true;
 }
@@ -162,7 +162,7 @@ void roles_put(struct access_call *a, const void *request)
 static void reply_not_found(struct access_call *a, struct bytes name)
 {
     turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
-              "there is no role " BYTES_FMT ": `kith role list` lists them", BYTES_ARG(name));
+              "there is no role " BYTES_FMT ": `kith auth role ls` lists them", BYTES_ARG(name));
 }
 
 /* Removes a deleted role from all tokens, which would otherwise inherit any later role with this name, and responds.

@@ -65,7 +65,7 @@ static const char *validate_roles(struct access_call *a, const struct token_row 
     for (uint32_t i = 0; i < token->roles_n; i++) {
         if (!rolebook_has_role(rolebook, token->roles[i]))
             return arena_printf(&a->mem,
-                                "there is no role " BYTES_FMT ": `kith role list` lists them",
+                                "there is no role " BYTES_FMT ": `kith auth role ls` lists them",
                                 BYTES_ARG(token->roles[i]));
     }
     if (!rolebook_make_subject(rolebook, token->name, token->roles, token->roles_n, &who))
@@ -231,7 +231,7 @@ void tokens_revoke(struct access_call *a, const void *request)
             "the token of an instance is valid until its process exits: `kith restart SERVICE` issues a new one");
     else if (!found)
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
-                  "no token has the name or accessor " BYTES_FMT ": `kith token list` lists them",
+                  "no token has the name or accessor " BYTES_FMT ": `kith token ls` lists them",
                   BYTES_ARG(target));
     else if (n > 1)
         access_respond_done(a, &r->ack, "%u tokens of " BYTES_FMT " are revoked%s", (unsigned)n,

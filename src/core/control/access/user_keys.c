@@ -211,7 +211,7 @@ static const char *describe_siblings(struct admitted_users users, const struct a
         const struct admitted_user *u = &users.items[i];
 
         if (u != user && !u->row.revoked && ulid_equal(&u->grant.id, &user->grant.id))
-            return " Other keys from the same join token stay valid: see `kith key ls -o wide`.";
+            return " Other keys from the same join token stay valid: see `kith auth key ls -o wide`.";
     }
     return "";
 }
@@ -302,8 +302,8 @@ void user_keys_revoke(struct access_call *a, const void *request)
                   "this host's clock is ahead: correct it, or use another host");
     else if (n > 1)
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
-                  "%u keys have the name " BYTES_FMT ": give an id from `kith key ls`", (unsigned)n,
-                  BYTES_ARG(r->key));
+                  "%u keys have the name " BYTES_FMT ": give an id from `kith auth key ls`",
+                  (unsigned)n, BYTES_ARG(r->key));
     else if (n || has_created_tokens(a, r->key))
         store_revocation(a, r, users, user);
     else if (user)
@@ -312,6 +312,6 @@ void user_keys_revoke(struct access_call *a, const void *request)
         turn_fail(
             a->turn, a->in, FAIL_CODE_NOT_FOUND,
             "no key has the name or id " BYTES_FMT
-            ": see `kith key ls`. A key that was never used is not listed, and `kith cluster rotate` invalidates it",
+            ": see `kith auth key ls`. A key that was never used is not listed, and `kith cluster rotate` invalidates it",
             BYTES_ARG(r->key));
 }

@@ -446,7 +446,7 @@ static void collect_shared_users(struct metric_batch *out, const struct context 
     }
 }
 
-/* Reports an unfinished `kith messages grow`, which expands the bus from one server to three. */
+/* Reports an unfinished `kith bus grow`, which expands the bus from one server to three. */
 static void collect_bus_growth(struct metric_batch *out, const struct catalog *c,
                                const struct state *state)
 {

@@ -22,7 +22,7 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("host {subject} does not respond"),
      .advice = TEXT(
-         "Check its power and network, and whether kithd runs there: `kith probe`. If it will not come back: `kith forget {subject}`.")},
+         "Check its power and network, and whether kithd runs there: `kith host probe`. If it will not come back: `kith host rm {subject}`.")},
     {.name = TEXT("no-majority"),
      .series = TEXT("kith/no_majority"),
      .condition = TEXT("kith/no_majority > 0 for 1m"),
@@ -31,7 +31,7 @@ static const struct alert_rule defaults[] = {
      .summary =
          TEXT("{subject} sees no majority of the voters: locks, jobs and leases are not granted"),
      .advice = TEXT("`kith members -o wide` lists the voters. Bring the missing ones back. If they "
-                    "are permanently lost: `kith voters reset`.")},
+                    "are permanently lost: `kith cluster voters reset`.")},
     {.name = TEXT("service-short"),
      .series = TEXT("service/*/missing"),
      .condition = TEXT("service/*/missing > 0 for 2m"),
@@ -60,8 +60,8 @@ static const struct alert_rule defaults[] = {
      .condition = TEXT("service/*/unplaced > 0 for 2m"),
      .for_ms = 2 * MINUTE_MS,
      .summary = TEXT("service {subject} needs more instances, and no host has capacity"),
-     .advice =
-         TEXT("Add a host, or see what uses the capacity: `kith advise`, `kith why {subject}`.")},
+     .advice = TEXT(
+         "Add a host, or see what uses the capacity: `kith metrics advise`, `kith why {subject}`.")},
     {.name = TEXT("job-failed"),
      .series = TEXT("service/*/failed"),
      .condition = TEXT("service/*/failed > 0"),
@@ -98,7 +98,7 @@ static const struct alert_rule defaults[] = {
      .series = TEXT("*/*/unmended"),
      .condition = TEXT("*/*/unmended > 0"),
      .summary = TEXT("auto-remediation could not fix {subject}"),
-     .advice = TEXT("`kith heal` shows what was tried.")},
+     .advice = TEXT("`kith cluster heal` shows what was tried.")},
     {.name = TEXT("disk-full"),
      .series = TEXT("host/disk"),
      .condition = TEXT("host/disk > 95 % for 1m"),
@@ -108,7 +108,7 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("the disk of {subject} is nearly full"),
      .advice = TEXT(
-         "Free space on the file system of kithd's data directory, or `kith drain {subject}`: a host with a full disk refuses changes.")},
+         "Free space on the file system of kithd's data directory, or `kith host drain {subject}`: a host with a full disk refuses changes.")},
     {.name = TEXT("disk-full-soon"),
      .series = TEXT("host/disk_full_in"),
      .condition = TEXT("host/disk_full_in < 3d for 30m"),
@@ -117,7 +117,7 @@ static const struct alert_rule defaults[] = {
      .unit = METRIC_UNIT_MS,
      .for_ms = 30 * MINUTE_MS,
      .summary = TEXT("the disk of {subject} will be full within three days at this rate"),
-     .advice = TEXT("`kith plot {subject} disk --since 7d` shows when the growth began.")},
+     .advice = TEXT("`kith metrics plot {subject} disk --since 7d` shows when the growth began.")},
     {.name = TEXT("memory-full-soon"),
      .series = TEXT("instance/*/*/memory_full_in"),
      .condition = TEXT("instance/*/*/memory_full_in < 3d"),
@@ -126,7 +126,7 @@ static const struct alert_rule defaults[] = {
      .unit = METRIC_UNIT_MS,
      .summary = TEXT("{subject} will reach its memory limit at this rate"),
      .advice = TEXT(
-         "`kith plot {subject} memory_held --since 7d` shows when the growth began. Raise the limit, or gain time with `kith restart {subject}`.")},
+         "`kith metrics plot {subject} memory_held --since 7d` shows when the growth began. Raise the limit, or gain time with `kith restart {subject}`.")},
     {.name = TEXT("memory-short"),
      .series = TEXT("host/memory"),
      .condition = TEXT("host/memory > 95 % for 10m"),
@@ -135,7 +135,7 @@ static const struct alert_rule defaults[] = {
      .for_ms = 10 * MINUTE_MS,
      .summary = TEXT("{subject} is nearly out of memory"),
      .advice = TEXT(
-         "`kith top` shows what uses it. Set resources.limits, or move a service with `kith move`.")},
+         "`kith top` shows what uses it. Set resources.limits, or move a service with `kith instance move`.")},
     {.name = TEXT("out-of-memory"),
      .series = TEXT("kith/out_of_memory"),
      .condition = TEXT("kith/out_of_memory > 0"),
@@ -146,8 +146,9 @@ static const struct alert_rule defaults[] = {
      .series = TEXT("kith/disk_pressure"),
      .condition = TEXT("kith/disk_pressure > 0"),
      .summary = TEXT("{subject} is running out of disk space"),
-     .advice = TEXT("Free space, or limit what grows. With `kith eviction on`, a container without "
-                    "data is stopped before its writable layer fills the disk.")},
+     .advice = TEXT(
+         "Free space, or limit what grows. With `kith cluster eviction on`, a container without "
+         "data is stopped before its writable layer fills the disk.")},
     {.name = TEXT("container-evicted"),
      .series = TEXT("kith/evicted"),
      .condition = TEXT("kith/evicted > 0"),
@@ -291,14 +292,14 @@ static const struct alert_rule defaults[] = {
      .for_ms = OUTAGE_MS,
      .severity = ALERT_SEVERITY_WARNING,
      .summary = TEXT("containers or published ports of {subject} have no IPv6"),
-     .advice = TEXT("`kith ports` and the log of its kithd have the cause.")},
+     .advice = TEXT("`kith host ports` and the log of its kithd have the cause.")},
     {.name = TEXT("port-taken"),
      .series = TEXT("kith/ports_taken"),
      .condition = TEXT("kith/ports_taken > 0 for 30s"),
      .for_ms = MINUTE_MS / 2,
      .severity = ALERT_SEVERITY_WARNING,
      .summary = TEXT("another program on {subject} has a published port"),
-     .advice = TEXT("`kith ports` names the port and the program.")},
+     .advice = TEXT("`kith host ports` names the port and the program.")},
     {.name = TEXT("ingress-certificate"),
      .series = TEXT("kith/ingress_certificate_bad"),
      .condition = TEXT("kith/ingress_certificate_bad > 0 for 30s"),
@@ -368,7 +369,7 @@ static const struct alert_rule defaults[] = {
      .condition = TEXT("round/*/stopped > 0"),
      .summary = TEXT("a round of reboots has stopped"),
      .advice = TEXT(
-         "Remove the cause, and run `kith reboot`. `kith operations cancel {subject}` only ends this alert.")},
+         "Remove the cause, and run `kith host reboot`. `kith cluster operations cancel {subject}` only ends this alert.")},
     {.name = TEXT("token-expiring"),
      .series = TEXT("token/*/left"),
      .condition = TEXT("token/*/left < 14d"),
@@ -377,7 +378,7 @@ static const struct alert_rule defaults[] = {
      .unit = METRIC_UNIT_MS,
      .summary = TEXT("the API token {subject} expires soon"),
      .advice = TEXT(
-         "`kith token list` shows whose it is. Create a new one, and run `kith token revoke {subject}`.")},
+         "`kith token ls` shows whose it is. Create a new one, and run `kith token revoke {subject}`.")},
     {.name = TEXT("volume-emptied"),
      .series = TEXT("volume/*/emptied"),
      .condition = TEXT("volume/*/emptied > 0"),
@@ -410,7 +411,7 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("the volume {subject} is unavailable, and has not failed over"),
      .advice = TEXT(
-         "Bring its host back. Otherwise `kith exposure` shows what is left: `kith volume promote` continues with a standby copy, and `kith restore --lost` with a backup.")},
+         "Bring its host back. Otherwise `kith debug exposure` shows what is left: `kith volume promote` continues with a standby copy, and `kith restore --lost` with a backup.")},
     {.name = TEXT("replica-pinned"),
      .series = TEXT("service/*/pinned"),
      .condition = TEXT("service/*/pinned > 0"),
@@ -448,7 +449,7 @@ static const struct alert_rule defaults[] = {
      .summary =
          TEXT("the message bus has not finished growing: queues and streams are closed or missing"),
      .advice = TEXT(
-         "If `kith messages grow` was interrupted, run it again with the same directory: `kith messages` names it.")},
+         "If `kith bus grow` was interrupted, run it again with the same directory: `kith bus show` names it.")},
     {.name = TEXT("standby-behind"),
      .series = TEXT("realm/*/behind"),
      .condition = TEXT("realm/*/behind > 5m"),
@@ -456,13 +457,13 @@ static const struct alert_rule defaults[] = {
      .unit = METRIC_UNIT_MS,
      .summary = TEXT("the standby cluster of {subject} is behind"),
      .advice = TEXT(
-         "`kith standby {subject}` shows since when, and `kith bridges` whether the clusters are connected. If the active cluster is lost, so are the writes since then.")},
+         "`kith realm show {subject}` shows since when, and `kith bridge ls` whether the clusters are connected. If the active cluster is lost, so are the writes since then.")},
     {.name = TEXT("standby-incomplete"),
      .series = TEXT("realm/*/missing"),
      .condition = TEXT("realm/*/missing > 0 for 5m"),
      .for_ms = 5 * MINUTE_MS,
      .summary = TEXT("the standby cluster of {subject} could not take over"),
-     .advice = TEXT("`kith verify {subject}` lists what it lacks.")},
+     .advice = TEXT("`kith realm verify {subject}` lists what it lacks.")},
     {.name = TEXT("clock-off"),
      .series = TEXT("kith/clock_off"),
      .condition = TEXT("kith/clock_off > 0s for 1m"),

@@ -31,7 +31,7 @@ static struct bytes describe_problem(const struct context *c, const struct servi
             "it starts once all hosts run a version that supports it: `kith -o wide members` shows the versions");
     if (has_eligible_host(c->catalog.members))
         return bytes_str("it starts once the set of eligible hosts has been stable for 10 s");
-    return bytes_str("no host runs it: run `kith messages on`");
+    return bytes_str("no host runs it: run `kith bus on`");
 }
 
 static const struct bound_port *find_port(const struct instance_row *row, const char *name)

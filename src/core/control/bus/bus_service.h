@@ -27,7 +27,7 @@
 #define BUS_MONITOR_LEVEL 4 /* feature level */
 #define BUS_MONITOR_FILE  "monitor.conf"
 #define BUS_OPEN_MONITOR  4u
-/* With this flag, which `kith messages on` sets, the servers need no host with BUS_TAG, and install their program. */
+/* With this flag, which `kith bus on` sets, the servers need no host with BUS_TAG, and install their program. */
 #define BUS_ANY_HOST 8u
 #define BUS_VARIANTS (BUS_LISTENERS | BUS_OPEN_MONITOR | BUS_ANY_HOST)
 

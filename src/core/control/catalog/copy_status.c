@@ -511,7 +511,7 @@ static const char *find_newer_data(const struct catalog *c, const struct volume 
                 return arena_printf(
                     mem,
                     "the cluster was restored with outdated data, and " BYTES_FMT
-                    " retains newer ones: `kith volume restore " BYTES_FMT
+                    " retains newer ones: `kith volume revert " BYTES_FMT
                     " %s` continues with those. Afterwards, or to do without them, run `kith volume discard %s`",
                     BYTES_ARG(node_display_name(c, &hosts[h])), BYTES_ARG(v->name),
                     ulid_text(&data->id).s, ulid_text(&data->id).s);
@@ -578,7 +578,7 @@ static const char *advise_on_older_data(const struct catalog *c, const struct vo
     const char *takeover =
         standbys_is_cluster(ahead)
             ? arena_printf(mem,
-                           ". To continue with the newer data, run `kith takeover " BYTES_FMT
+                           ". To continue with the newer data, run `kith realm takeover " BYTES_FMT
                            " --force` in the standby cluster",
                            BYTES_ARG(v->pool.realm))
             : "";

@@ -73,9 +73,9 @@ const char *inventory_explain_fault(const struct catalog *c, const struct ulid *
 
     return arena_printf(
         mem,
-        "%s: %s. Otherwise `kith restore` brings back a backup, and `kith %smove " BYTES_FMT
+        "%s: %s. Otherwise `kith restore` brings back a backup, and `kith %s move " BYTES_FMT
         " --empty` starts without the data",
-        data_fault_text(fault), remedy, v ? "volume " : "", BYTES_ARG(name));
+        data_fault_text(fault), remedy, v ? "volume" : "instance", BYTES_ARG(name));
 }
 
 struct bytes inventory_directory_name(struct bytes service, struct bytes slot, struct arena *mem)

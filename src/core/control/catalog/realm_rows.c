@@ -135,7 +135,7 @@ const char *realm_why_stack_is_read_only(const struct state *state, struct bytes
     return arena_printf(mem,
                         "the stack " BYTES_FMT " belongs to the realm " BYTES_FMT
                         ", which runs in " BYTES_FMT
-                        ": change it there, or see `kith takeover` and `kith standby rm`",
+                        ": change it there, or see `kith realm takeover` and `kith realm rm`",
                         BYTES_ARG(stack), BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
 }
 

@@ -83,7 +83,7 @@ static const char *describe_hold(const struct state *state, const struct service
     return arena_printf(
         mem,
         "waits for a restore. If that has failed, `kith restore %s --lost` repeats it, and "
-        "`kith backups release %s` starts on the present data",
+        "`kith instance skip-restore %s` starts on the present data",
         target, target);
 }
 

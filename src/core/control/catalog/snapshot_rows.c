@@ -261,7 +261,7 @@ const char *snapshot_wait_reason(const struct state *state, const struct volume 
         return arena_printf(
             mem,
             ", whose data cannot be rolled back: " BYTES_FMT
-            "; to keep the present data, take a `kith volume snapshot` and `kith volume restore` it",
+            "; to keep the present data, take a `kith volume snapshot` and `kith volume revert` it",
             BYTES_ARG(allowed->restore_error));
     return ": a snapshot is taken before a new version starts";
 }

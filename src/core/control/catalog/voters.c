@@ -151,7 +151,7 @@ const char *quorum_describe(struct arena *mem, const struct catalog *c, const ch
         print_voters(&text, c, /* live= */ false, "; unreachable: ");
     }
     if (q.total && !quorum_has_majority(q))
-        buf_str(&text, " (if hosts are permanently lost, see `kith voters reset`)");
+        buf_str(&text, " (if hosts are permanently lost, see `kith cluster voters reset`)");
     const char *ret = arena_printf(mem, "%s%s%s", before, buf_cstr(&text), after);
 
     buf_deinit(&text);

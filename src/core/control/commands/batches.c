@@ -339,7 +339,7 @@ static void mark_cancelled(struct turn *t, const struct incoming *in, struct bat
     row->cancelled = true;
     done_encode(&out, &(struct done){
                           .text = bytes_str(
-                              "the batch is being cancelled: `kith commands` shows the outcome")});
+                              "the batch is being cancelled: `kith change ls` shows the outcome")});
     if (put_batch_row(t->state, row))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot write now: use another host");
     else
@@ -359,7 +359,7 @@ void batch_cancel(struct control *c, struct turn *t, const struct incoming *in)
         reply_malformed(t, in, &err);
     else if (!batch_read(t->state, &request.batch, &row, &mem))
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
-                  "no batch %s is in progress: `kith undo` takes back one that has finished",
+                  "no batch %s is in progress: `kith change undo` takes back one that has finished",
                   ulid_text(&request.batch).s);
     else if (members_feature_level(catalog->members) < FEATURE_BATCH_CANCEL)
         turn_fail(t, in, FAIL_CODE_REJECTED,

@@ -256,7 +256,7 @@ bool cmd_txn_is_standby_service(struct cmd_txn *cmd, struct bytes service)
         return false;
     buf_printf(&cmd->text,
                BYTES_FMT " belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
-                         ": change it there, or see `kith takeover`",
+                         ": change it there, or see `kith realm takeover`",
                BYTES_ARG(service), BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
     return true;
 }

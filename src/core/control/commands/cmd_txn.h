@@ -31,7 +31,7 @@ struct cmd_txn {
     struct turn *turn;
     const struct incoming *in;
     struct ulid id, trace;
-    /* The volume snapshot that `kith rollback --with-data` restores. Stored with the new version. */
+    /* The volume snapshot that `kith service rollback --with-data` restores. Stored with the new version. */
     struct ulid snapshot;
     uint64_t awaited_release;  /* Stored with new versions, as in spec_row. */
     enum data_upgrade upgrade; /* Likewise. */

@@ -33,7 +33,7 @@
 
 /* The row of table cluster that makes all daemons exit. */
 #define HALT_KEY     "halt"
-#define WARNINGS_MAX 4u /* Per response to an apply; `kith refs` lists all. */
+#define WARNINGS_MAX 4u /* Per response to an apply; `kith debug refs` lists all. */
 
 /* -- apply -- */
 
@@ -331,9 +331,9 @@ static void warn_of_constraints(struct cmd_txn *cmd, const struct apply *request
         buf_printf(
             &cmd->text,
             "; warning: " BYTES_FMT " runs on " BYTES_FMT
-            ", which its placement constraints exclude. They move no running instance: use `kith %smove " BYTES_FMT
+            ", which its placement constraints exclude. They move no running instance: use `kith %s move " BYTES_FMT
             "`",
-            BYTES_ARG(spec->name), BYTES_ARG(m->row->name), v ? "volume " : "",
+            BYTES_ARG(spec->name), BYTES_ARG(m->row->name), v ? "volume" : "instance",
             BYTES_ARG(v ? v->name : spec->name));
         warnings++;
     }

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_COMMAND_HISTORY_H
 #define KITH_CONTROL_COMMAND_HISTORY_H
 /*
- * Reads recorded commands, as `kith commands` shows them. A command's history consists of the state changes (accepted,
+ * Reads recorded commands, as `kith change ls` shows them. A command's history consists of the state changes (accepted,
  * done, failed...) that any host recorded for it, ordered by time. The command's state is the most advanced state in
  * its history.
  */

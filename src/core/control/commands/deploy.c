@@ -374,7 +374,7 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
     if (image_reference_is_pushed(spec->container.image) && !spec->container.digest.len &&
         !image_reference_digest(spec->container.image).len)
         return refuse_deploy(p, spec->name,
-                             "there is no image " BYTES_FMT ": push it with `kith push`",
+                             "there is no image " BYTES_FMT ": push it with `kith images push`",
                              BYTES_ARG(spec->container.image));
     if (spec->stack.name.len)
         return join_stack(p, spec, current, bundle);

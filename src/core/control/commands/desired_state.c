@@ -105,7 +105,8 @@ static void report_data_dir(struct cmd_txn *cmd, const struct ulid *id, struct b
     if (spec && slot_data_is_tracked(spec) && !spec->stack.name.len &&
         !bytes_equal(spec_data_dir(spec), name))
         buf_printf(&cmd->text,
-                   " (its data stays under its original name: `kith rm --purge " BYTES_FMT "`)",
+                   " (its data stays under its original name: `kith service rm --purge " BYTES_FMT
+                   "`)",
                    BYTES_ARG(spec_data_dir(spec)));
 }
 

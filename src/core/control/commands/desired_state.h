@@ -2,12 +2,12 @@
 #define KITH_CONTROL_DESIRED_STATE_H
 /*
  * Commands that set the desired state of a service (running, stopped or removed): its creation, `kith stop` and `kith
- * rm`.
+ * service rm`.
  *
  * A removed service is deleted by its coordinator, the host that schedules it, when none of its instances runs
  * (placement/removal.h). With `force`, the host that receives the command deletes the rows immediately, which depends
  * on no other host and on nothing in these rows; the instances stop when their hosts receive the change. With `purge`,
- * the data is dropped as by `kith data --remove`, each directory once its instance has exited.
+ * the data is dropped as by `kith instance data --remove`, each directory once its instance has exited.
  */
 #include "core/control/commands/cmd_txn.h"
 

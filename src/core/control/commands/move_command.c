@@ -195,7 +195,7 @@ static void move_with_data(struct cmd_txn *cmd, struct slot_move *m)
         !ulid_is_zero(&row.node) && !node_is_alive(&c->context.catalog, &row.node)) {
         (void)refuse_move(
             cmd, m->service->row.name,
-            "its owner is unreachable, and may still run it: wait for that host, or `kith forget` it");
+            "its owner is unreachable, and may still run it: wait for that host, or `kith host rm` it");
         return;
     }
     if (requested && ulid_equal(requested, &row.node)) {
@@ -204,8 +204,8 @@ static void move_with_data(struct cmd_txn *cmd, struct slot_move *m)
                                       requested, &row.move_to)) {
         (void)refuse_move(
             cmd, m->service->row.name,
-            requested ? "that host is down, or cannot run it: `kith why-not` shows the reason"
-                      : "no other host can run it: `kith why-not` shows the reason");
+            requested ? "that host is down, or cannot run it: `kith debug why-not` shows the reason"
+                      : "no other host can run it: `kith debug why-not` shows the reason");
         return;
     }
     print_destination(cmd, m, &row.move_to);
@@ -233,7 +233,7 @@ static void move_job(struct cmd_txn *cmd, struct slot_move *m)
     else if (!ulid_equal(&to, &m->data.node) &&
              !scheduler_pick_target(&c->scheduler, &c->context, cmd->turn, m->service, &m->slot,
                                     requested, &to))
-        why = "no matching host can run it: `kith why-not` shows the reason";
+        why = "no matching host can run it: `kith debug why-not` shows the reason";
     else if (!slot_handover_move_job(&c->context, cmd->turn, m->service, &to, &cmd->id))
         why = "its placement could not be written";
     if (why) {
@@ -276,10 +276,11 @@ void move_command_execute(struct cmd_txn *cmd, const struct change *request)
         !resolve_movable_slot(cmd, request, &m))
         return;
     if (is_target_drained(&cmd->control->context, &m))
-        (void)refuse_move(
-            cmd, request->service,
-            arena_printf(&cmd->mem, BYTES_FMT " is drained: run `kith undrain " BYTES_FMT "` first",
-                         BYTES_ARG(request->node), BYTES_ARG(request->node)));
+        (void)refuse_move(cmd, request->service,
+                          arena_printf(&cmd->mem,
+                                       BYTES_FMT " is drained: run `kith host undrain " BYTES_FMT
+                                                 "` first",
+                                       BYTES_ARG(request->node), BYTES_ARG(request->node)));
     else if (request->empty)
         move_without_data(cmd, &m);
     else if (m.service->is_job)
@@ -336,7 +337,7 @@ static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct by
     if (stranded.len)
         buf_printf(
             &cmd->text,
-            "; warning: the anonymous volumes of a removed service stay, so the drain cannot finish: deploy it again, or run `kith rm --purge " BYTES_FMT
+            "; warning: the anonymous volumes of a removed service stay, so the drain cannot finish: deploy it again, or run `kith service rm --purge " BYTES_FMT
             "`",
             BYTES_ARG(stranded));
     SERVICES_FOREACH(s, c)

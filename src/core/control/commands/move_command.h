@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_MOVE_COMMAND_H
 #define KITH_CONTROL_MOVE_COMMAND_H
 /*
- * `kith move`, which moves one slot (replica) of a service to another host, and `kith drain` and `kith undrain`. These
- * commands only record the request: a move in the slot's placement row, and a drain as a row of table cluster
- * (relocation.h). The service's coordinator and the two hosts carry it out (core/control/host/slot_handover.h).
+ * `kith instance move`, which moves one slot (replica) of a service to another host, and `kith host drain` and `kith
+ * host undrain`. These commands only record the request: a move in the slot's placement row, and a drain as a row of
+ * table cluster (relocation.h). The service's coordinator and the two hosts carry it out
+ * (core/control/host/slot_handover.h).
  */
 #include "core/control/commands/cmd_txn.h"
 #include "core/control/placement/rebalancer.h"

@@ -311,9 +311,10 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
         has_target ? new_version_rollback_spec(cmd, s, &target) : find_previous(cmd, s, &target);
 
     if (!spec || !current) {
-        buf_str(&cmd->text, has_target
-                                ? "it has no such version: `kith rollout` lists those that are kept"
-                                : "it has no other version to roll back to");
+        buf_str(&cmd->text,
+                has_target
+                    ? "it has no such version: `kith service rollout` lists those that are kept"
+                    : "it has no other version to roll back to");
         return false;
     }
     struct service_spec next = new_version_inherit(cmd, s, spec), kept = next;
@@ -348,7 +349,7 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
     }
     if (with_data)
         cmd->undo_log.why_irreversible =
-            "it has replaced data: use `kith rollback --with-data` again";
+            "it has replaced data: use `kith service rollback --with-data` again";
     warn_of_lost_protection(cmd, current, &next);
     new_version_derive(cmd, s, &target, &next, &spec_id);
     cmd->upgrade = DATA_UPGRADE_NONE;

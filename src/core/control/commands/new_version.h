@@ -2,7 +2,7 @@
 #define KITH_CONTROL_NEW_VERSION_H
 /*
  * Creates a new version of an existing service, like a new revision of a Kubernetes Deployment: from a new
- * specification or, for `kith rollback`, from an earlier one.
+ * specification or, for `kith service rollback`, from an earlier one.
  *
  * The applied version is the one that a command set last. The running version, service.row.spec, differs from it after
  * an automatic rollback (core/control/placement/version_check.h).

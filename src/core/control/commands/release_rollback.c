@@ -470,7 +470,7 @@ static const char *check_effect(const struct planner *p)
         return NULL;
     return arena_printf(p->mem,
                         "only backups, copies or snapshots differ, and this command keeps those: "
-                        "deploy the earlier file, or use `kith rollback " BYTES_FMT " %s`",
+                        "deploy the earlier file, or use `kith service rollback " BYTES_FMT " %s`",
                         BYTES_ARG(differing->name), ulid_text(&differing->version).s);
 }
 

@@ -76,7 +76,8 @@ static void drop_data(struct cmd_txn *cmd, const struct change *request)
 
     if (!find_data(c, cmd->turn, request->service, &request->lineage, &decoded, &node, &cmd->mem)) {
         turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND,
-                  "no host has data %s of " BYTES_FMT ": `kith data " BYTES_FMT "` lists its data",
+                  "no host has data %s of " BYTES_FMT ": `kith instance data " BYTES_FMT
+                  "` lists its data",
                   ulid_text(&request->lineage).s, BYTES_ARG(request->service),
                   BYTES_ARG(request->service));
         return;
@@ -86,7 +87,8 @@ static void drop_data(struct cmd_txn *cmd, const struct change *request)
     const struct volume *volume = volumes_get(&c->volumes, &request->lineage);
 
     if (slot_data_is_current(c, &decoded, volume ? &volume->home : &node, &request->lineage)) {
-        buf_printf(&cmd->text, "slot " BYTES_FMT " is using this data: `kith rm` the service first",
+        buf_printf(&cmd->text,
+                   "slot " BYTES_FMT " is using this data: `kith service rm` the service first",
                    BYTES_ARG(decoded.slot));
         cmd_txn_reject(cmd, request->service);
         return;

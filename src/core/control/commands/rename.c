@@ -37,7 +37,7 @@ bool rename_is_name_free(struct cmd_txn *cmd, struct bytes name, const struct se
     else
         buf_printf(&cmd->text,
                    ", and " BYTES_FMT " still lists it under `%s:`. Write " BYTES_FMT
-                   ", or free the name with `kith registry migrate`",
+                   ", or free the name with `kith cluster state migrate`",
                    BYTES_ARG(referrer->row.name), key, BYTES_ARG(owner->row.name));
     return false;
 }

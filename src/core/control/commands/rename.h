@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_RENAME_H
 #define KITH_CONTROL_RENAME_H
 /*
- * `kith rename` and `kith registry migrate`. A renamed service keeps its ULID, its instances, its data and its previous
- * names, under which other services still find it (services/references.h).
+ * `kith service rename` and `kith cluster state migrate`. A renamed service keeps its ULID, its instances, its data and
+ * its previous names, under which other services still find it (services/references.h).
  *
  * A rename is refused if others trust the service by name: if it is shared with another cluster in a realm, or listed
  * under the `allow:` of a mesh service.

@@ -535,7 +535,7 @@ void revert_command(struct cmd_txn *cmd, const struct ulid *id, bool force)
 
     if (!command_read(cmd->turn->state, id, &command, &cmd->mem)) {
         turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND,
-                  "there is no command %s: `kith commands` lists those of the last 30 days",
+                  "there is no command %s: `kith change ls` lists those of the last 30 days",
                   ulid_text(id).s);
         return;
     }
@@ -552,7 +552,7 @@ void revert_command(struct cmd_txn *cmd, const struct ulid *id, bool force)
         rv.undone_release = release_read(cmd->turn->state, stack, id, &cmd->mem);
     cmd->meta.cause = *id;
     if (batch_running)
-        buf_str(&cmd->text, "the batch is still in progress: `kith batch cancel` ends it");
+        buf_str(&cmd->text, "the batch is still in progress: `kith change cancel` ends it");
     if (!batch_running && collect_changes(&rv, &command) &&
         collect_step_changes(&rv, id, command.steps) && revert_all(&rv, &command))
         cmd_txn_accept(cmd);

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_REVERT_H
 #define KITH_CONTROL_REVERT_H
 /*
- * `kith undo COMMAND`: reverts the changes of a command, or of all commands of a batch. A command records each change
- * as a `struct alteration`: one aspect of a service or host, with its old and new value (undo_log.h). The undo is a new
- * command with the original as its cause, and can itself be undone.
+ * `kith change undo COMMAND`: reverts the changes of a command, or of all commands of a batch. A command records each
+ * change as a `struct alteration`: one aspect of a service or host, with its old and new value (undo_log.h). The undo
+ * is a new command with the original as its cause, and can itself be undone.
  *
  * An undo is atomic, and touches only the values that the command changed. If one of these values has changed again
  * since, the undo is refused unless it is forced. Values that are already reverted are skipped. No user could force the

@@ -70,13 +70,13 @@ static const char *select_snapshot(struct cmd_txn *cmd, const struct service *s,
     if (!next_volume || !ulid_equal(&next_volume->pool.set, &v->pool.set))
         return "the previous version mounts other volumes";
     if (has_snapshots(current) && !has_snapshots(next))
-        return "the previous version has no snapshots: use `kith volume restore`";
+        return "the previous version has no snapshots: use `kith volume revert`";
     if (!ulid_equal(previous, &s->row.spec) && spec_same_process(current, next))
         return "the previous version starts the same process, so no snapshot was taken between them";
     const struct volume_snapshot *snapshot = find_snapshot(cmd, s, next_volume, previous);
 
     if (!snapshot && ulid_equal(previous, &s->row.spec))
-        return "no snapshot is left from before the update that has failed. To go further back, name a version that `kith rollout` lists";
+        return "no snapshot is left from before the update that has failed. To go further back, name a version that `kith service rollout` lists";
     if (!snapshot)
         return "no snapshot is left from the end of the previous version: `kith volume snapshots` lists those that exist";
     *ret = snapshot->id;

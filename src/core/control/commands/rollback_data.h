@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_ROLLBACK_DATA_H
 #define KITH_CONTROL_ROLLBACK_DATA_H
-/* `kith rollback --with-data`: which snapshot has the data of a previous version (catalog/snapshot_rows.h). */
+/* `kith service rollback --with-data`: which snapshot has the data of a previous version (catalog/snapshot_rows.h). */
 #include "core/control/commands/cmd_txn.h"
 
 /* Sets cmd->snapshot to the one that was taken when the version `previous` ended. Without that, sets cmd->upgrade if an

@@ -141,7 +141,7 @@ static void check_service(struct stale_scan *s, const struct row *row)
     if (service_is_alias(s->catalog, service) &&
         service_names_next(s->catalog, &id, &(struct bytes){0}))
         why =
-            "another service took its new name during a network partition: to keep it, `kith undo` its rename";
+            "another service took its new name during a network partition: to keep it, `kith change undo` its rename";
     else if (service_is_alias(s->catalog, service))
         why = "it was created twice, and the other one is in effect";
     else if (service->row.desired == DESIRED_REMOVED && is_older(s, row, STALE_REMOVAL_TIMEOUT))
@@ -150,7 +150,7 @@ static void check_service(struct stale_scan *s, const struct row *row)
         why = "its specification is missing";
     if (why)
         report_stale(s, row, service->row.name, why,
-                     arena_printf(&s->mem, "kith rm --force %s", ulid_text(&id).s));
+                     arena_printf(&s->mem, "kith service rm --force %s", ulid_text(&id).s));
 }
 
 /* Whether an instance still runs an older version that refers to this name. */
@@ -193,7 +193,7 @@ static void check_host_row(struct stale_scan *s, const struct row *row)
     if (m && m->row && !m->forgotten && !m->restarting && m->state == MEMBER_STATE_DEAD)
         report_stale(s, row, m->row->name,
                      "its host is dead: forget it only if it and its data will not come back",
-                     arena_printf(&s->mem, "kith forget " BYTES_FMT, BYTES_ARG(m->row->name)));
+                     arena_printf(&s->mem, "kith host rm " BYTES_FMT, BYTES_ARG(m->row->name)));
 }
 
 static void check_data(struct stale_scan *s, const struct row *row)
@@ -205,11 +205,12 @@ static void check_data(struct stale_scan *s, const struct row *row)
     if (data_row_decode(&data, row->value, &s->mem, &err))
         return;
     if (!references_data_owner(s->catalog, data.service))
-        report_stale(s, row, data.service, "data of a service that was removed",
-                     arena_printf(&s->mem, "kith rm --purge " BYTES_FMT, BYTES_ARG(data.service)));
+        report_stale(
+            s, row, data.service, "data of a service that was removed",
+            arena_printf(&s->mem, "kith service rm --purge " BYTES_FMT, BYTES_ARG(data.service)));
     else if (data.retained)
         report_stale(s, row, data.service, "orphaned data that its slot no longer uses",
-                     arena_printf(&s->mem, "kith data " BYTES_FMT " --remove %s",
+                     arena_printf(&s->mem, "kith instance data " BYTES_FMT " --remove %s",
                                   BYTES_ARG(data.service), ulid_text(&lineage).s));
 }
 

@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_STALE_ROWS_H
 #define KITH_CONTROL_STALE_ROWS_H
 /*
- * Rows that are no longer maintained or used, and `kith registry collect`, which deletes those that no name, command or
- * instance refers to:
+ * Rows that are no longer maintained or used, and `kith cluster state collect`, which deletes those that no name,
+ * command or instance refers to:
  *
- *   versions        except the protected ones (stacks/stack_contents.h), which `kith rollback` uses
+ *   versions        except the protected ones (stacks/stack_contents.h), which `kith service rollback` uses
  *   previous names  that no specification and no retained command uses
  *   remains         names, counts, versions and slots of a service that has no row, after STALE_MIN_AGE
  *

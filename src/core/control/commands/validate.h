@@ -33,7 +33,7 @@ bool validate_is_superseded(const struct catalog *c, const struct apply *request
  * runs, or be mistaken for them. */
 bool validate_becomes_job(const struct service *s, const struct service_spec *spec);
 #define VALIDATE_BECOMES_JOB_TEXT                                                                  \
-    "it is a long-running service, and cannot become a job: `kith rm` it first, or choose another name"
+    "it is a long-running service, and cannot become a job: `kith service rm` it first, or choose another name"
 /* Whether hosts of this feature level (members.h) would run the specification incorrectly. If so, appends the
  * missing feature to *what. */
 bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, struct buf *what);

@@ -342,7 +342,8 @@ void write_conflicts_restore(struct cmd_txn *cmd, uint64_t conflict)
 
     if (!loser) {
         turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND,
-                  "this host has no conflict " BYTES_FMT " to undo: `kith conflicts` lists them",
+                  "this host has no conflict " BYTES_FMT
+                  " to undo: `kith change conflicts` lists them",
                   BYTES_ARG(write_conflicts_format_id(&cmd->mem, conflict)));
         return;
     }

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_WRITE_CONFLICTS_H
 #define KITH_CONTROL_WRITE_CONFLICTS_H
 /*
- * `kith conflicts`, and `kith undo` of a conflict. When two hosts write the same row concurrently, one value wins the
- * merge, and the losing value is kept as a conflict (state_conflicts()).
+ * `kith change conflicts`, and `kith change undo` of a conflict. When two hosts write the same row concurrently, one
+ * value wins the merge, and the losing value is kept as a conflict (state_conflicts()).
  *
  * Replica counts and service rows can be restored: an ordinary command writes the losing value again. Other conflicts
  * are only shown: specifications and commands are immutable, a name goes to the service with the lowest id, and

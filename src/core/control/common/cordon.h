@@ -9,7 +9,7 @@
 
 /* ---- drained hosts ---- */
 
-/* After `kith drain`, a host gets only the services that run on every host, or that have their data there. */
+/* After `kith host drain`, a host gets only the services that run on every host, or that have their data there. */
 
 struct drains { /* A zeroed struct is valid and empty. */
     struct ulid *items;

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_COUNTERS_H
 /*
  * Counters of this host's actions on services since the daemon started. Each is incremented in one place.
- * docs/reference/metrics.md defines them, and `kith info` and /metrics show them.
+ * docs/reference/metrics.md defines them, and `kith host info` and /metrics show them.
  */
 #include <stdint.h>
 

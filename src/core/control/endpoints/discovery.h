@@ -6,8 +6,8 @@
  * healthy endpoints, nearest first, to that table's writer in an EFFECT_LOOKUP. The writer decides whether an entry
  * really differs from the published one.
  *
- * An endpoint is one port of a healthy instance on a live host, as `kith endpoints` lists them. An instance without
- * ports is listed once, by its address. Unhealthy instances on live hosts are listed separately. The hosts are
+ * An endpoint is one port of a healthy instance on a live host, as `kith service endpoints` lists them. An instance
+ * without ports is listed once, by its address. Unhealthy instances on live hosts are listed separately. The hosts are
  * published too.
  *
  * One effect has at most DISCOVERY_BATCH services and as many hosts, so that a large registry does not stall the

@@ -2,8 +2,8 @@
 #define KITH_CONTROL_REGISTRATION_H
 /*
  * Endpoints that Kith did not start: a client has registered them with their host's daemon. Each has one own row (table
- * registration), which is durable before the response. Lookups and `kith endpoints` list them with the service's
- * instances, if there are any: the service need not be managed by Kith.
+ * registration), which is durable before the response. Lookups and `kith service endpoints` list them with the
+ * service's instances, if there are any: the service need not be managed by Kith.
  *
  * The daemon that accepted a registration is responsible for it. While that daemon is neither alive nor restarting,
  * only its registrations that still respond are shown (orphaned_registrations.h); all of them return with it. With a

@@ -131,9 +131,9 @@ static const char *find_invite_error(const struct turn *t, const struct bridge *
                                      const struct bridge_hello *hello, const struct ulid *cluster)
 {
     if (!ulid_is_zero(&b->row.cluster))
-        return "this token has been used: create another one with `kith bridge new`";
+        return "this token has been used: create another one with `kith bridge create`";
     if (b->row.expires_ms < t->wall_us / KITH_MS)
-        return "this token has expired: create another one with `kith bridge new`";
+        return "this token has expired: create another one with `kith bridge create`";
     return has_valid_proof(hello, cluster) ? NULL : "this is not the token's key";
 }
 
@@ -407,7 +407,7 @@ void bridge_handshake_on_refused(struct bridges *b, struct context *c, struct tu
             bridge.row.why =
                 unknown_token
                     ? bytes_str(
-                          "that cluster does not know this token: it was used or withdrawn; create another one with `kith bridge new`")
+                          "that cluster does not know this token: it was used or withdrawn; create another one with `kith bridge create`")
                     : msg.why;
             if (msg.final)
                 bridge.row.secret = (struct key32){{0}};

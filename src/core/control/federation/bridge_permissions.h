@@ -30,7 +30,7 @@ bool bridge_role_allows_remote(const struct rolebook *roles, struct bytes bridge
                                enum access_permission permission, enum object_kind kind,
                                struct bytes name);
 
-/* For `kith can`: evaluates realms, the role, exports and residency rules together. `need` must name a single
+/* For `kith auth can`: evaluates realms, the role, exports and residency rules together. `need` must name a single
  * object. Appends one sentence to `text`. *ret names a role only if one of its rules decided. */
 void bridge_permissions_explain(const struct context *c, const struct turn *t,
                                 const struct bridge *bridge, const struct access_rule *need,

@@ -200,9 +200,9 @@ static const char *find_token_error(const struct context *c, const struct turn *
     if (ulid_equal(&token->cluster, &t->post->cluster))
         return "this token was created by this cluster: use it in the other cluster";
     if (token->expires_ms < t->wall_us / KITH_MS)
-        return "this token has expired: create another one with `kith bridge new`";
+        return "this token has expired: create another one with `kith bridge create`";
     if (bridge_rows_find_cluster(t, &token->cluster, &other, mem) && !is_join_incomplete(&other))
-        return "there is a bridge to that cluster already: see `kith bridges`";
+        return "there is a bridge to that cluster already: see `kith bridge ls`";
     if (name.len == 0)
         return "choose a local name for the other cluster: --as NAME";
     if (bytes_equal(name, c->cluster_name))
@@ -260,7 +260,7 @@ void bridge_join(struct bridges *b, struct context *c, struct turn *t, const str
     if (join_bridge_decode(&request, in->payload, &mem, &err))
         reply_malformed(t, in, &err);
     else if (bridge_token_decode(&token, request.token, &mem, &err))
-        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "this is not a token from `kith bridge new`: %s",
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "this is not a token from `kith bridge create`: %s",
                   err.why);
     else if (!check_bridge_support(b, c, t, in))
         ; /* The error response has been sent. */
@@ -279,7 +279,7 @@ static const char *describe_removal(const struct turn *t, struct bytes bridge, s
     for (struct row row = {0}; !is_used && realm_rows_next(t->state, &row, &realm, mem);)
         is_used = bytes_equal(realm.row.bridge, bridge) || bytes_equal(realm.row.arbiter, bridge);
     return arena_printf(mem, "removed the bridge " BYTES_FMT "%s", BYTES_ARG(bridge),
-                        is_used ? "; warning: a realm needs it to fail over: see `kith standby`"
+                        is_used ? "; warning: a realm needs it to fail over: see `kith realm ls`"
                                 : "");
 }
 

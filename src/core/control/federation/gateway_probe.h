@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_GATEWAY_PROBE_H
 #define KITH_CONTROL_GATEWAY_PROBE_H
 /*
- * Handles `kith probe @eu`, a connectivity test between the gateway hosts of two peered (bridged) clusters. This host
- * opens a TCP connection to each remote gateway, and requests the reverse test from the remote cluster. While the
+ * Handles `kith host probe @eu`, a connectivity test between the gateway hosts of two peered (bridged) clusters. This
+ * host opens a TCP connection to each remote gateway, and requests the reverse test from the remote cluster. While the
  * bridge is down, only the outbound results are reported.
  */
 #include "core/control/federation/remote_request.h"

@@ -41,7 +41,8 @@ bool remote_request_route(struct bridges *b, struct key_store *store, struct con
     struct ulid gateway;
 
     if (!bridge_rows_find(t, name, ret, mem)) {
-        requester_fail(t, who, FAIL_CODE_NOT_FOUND, "there is no such bridge: see `kith bridges`");
+        requester_fail(t, who, FAIL_CODE_NOT_FOUND,
+                       "there is no such bridge: see `kith bridge ls`");
         return false;
     }
     if (remote_request_find_link(b, name) || who->forwarded ||

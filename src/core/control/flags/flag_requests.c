@@ -30,7 +30,7 @@ static bool find_or_fail(struct request *r, struct bytes name, struct flag_state
     if (flag_rows_get(r->t->state, name, ret, &r->mem))
         return true;
     turn_fail(r->t, r->in, FAIL_CODE_NOT_FOUND,
-              "there is no flag " BYTES_FMT ": `kith flag list` shows all", BYTES_ARG(name));
+              "there is no flag " BYTES_FMT ": `kith flag ls` shows all", BYTES_ARG(name));
     return false;
 }
 

@@ -3,7 +3,7 @@
 /*
  * The workflows (flows) of auto-remediation. A workflow lists the steps to try for one kind of problem, such as a crash
  * loop. The set consists of the built-in workflows (docs/guides/operate/auto-remediation.md) and the custom workflows
- * applied with `kith heal flows`, which replace built-in workflows of the same name.
+ * applied with `kith cluster heal flows`, which replace built-in workflows of the same name.
  */
 #include "core/state/state.h"
 #include "core/wire/gen/heal.h"

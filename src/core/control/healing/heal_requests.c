@@ -182,9 +182,10 @@ static struct bytes describe_change(const struct put_heal_flows *request, struct
     if (!flows->enabled)
         return bytes_str("auto-remediation is off");
     if (request->toggle_only)
-        return bytes_str("auto-remediation is on: `kith heal flows` shows the workflows");
+        return bytes_str("auto-remediation is on: `kith cluster heal flows` shows the workflows");
     return bytes_str(arena_printf(
-        mem, "%u workflows from the file, on all hosts; `kith heal flows` shows all workflows",
+        mem,
+        "%u workflows from the file, on all hosts; `kith cluster heal flows` shows all workflows",
         flows->flows_n));
 }
 

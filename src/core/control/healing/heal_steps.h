@@ -2,7 +2,7 @@
 #define KITH_CONTROL_HEAL_STEPS_H
 /*
  * Executes one step of an auto-remediation workflow (heal_flows.h). Restarts, moves and undrains are submitted as
- * ordinary commands, so they are validated like a user's and appear in `kith commands`. If a step is refused, the
+ * ordinary commands, so they are validated like a user's and appear in `kith change ls`. If a step is refused, the
  * workflow continues with the next step.
  */
 #include "core/wire/gen/heal.h"

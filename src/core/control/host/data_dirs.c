@@ -240,7 +240,7 @@ static bool is_data_superseded(const struct context *c, const struct local_insta
     bool is_known = !ulid_is_zero(&location.lineage) ||
                     (!slot_data_is_tracked(i->spec) && mount_has_writable_file(i->spec));
 
-    /* After a fault, `kith move --empty` may start the new data on the same host. */
+    /* After a fault, `kith instance move --empty` may start the new data on the same host. */
     bool has_left = !ulid_equal(&location.node, &c->self) ||
                     (p && ulid_equal(&p->row.previous_lineage, &i->data_lineage));
 

@@ -209,7 +209,7 @@ static void find_problem(struct network *n, const struct member *conflict, uint3
                    BYTES_ARG(conflict->row->name), base.s, n->range.bits);
     else if (!block)
         buf_printf(out,
-                   "all %u blocks of the private range %s/%u are in use; `kith forget` hosts that "
+                   "all %u blocks of the private range %s/%u are in use; `kith host rm` hosts that "
                    "are gone, or start every kithd with a larger --network-range",
                    (unsigned)range_block_count(n->range), base.s, n->range.bits);
     else

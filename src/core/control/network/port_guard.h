@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_NETWORK_PORT_GUARD_H
 #define KITH_CONTROL_NETWORK_PORT_GUARD_H
 /*
- * This host's part in `kith firewall`. While that is on, it tells the daemon who may connect (EFFECT_PORT_FILTER, for
- * core/network/port_filter.h), publishes the result, and knocks at all members (EFFECT_KNOCK). It knocks again when a
- * member or a setting has changed, because a host that has rebooted has forgotten all knocks.
+ * This host's part in `kith cluster firewall`. While that is on, it tells the daemon who may connect
+ * (EFFECT_PORT_FILTER, for core/network/port_filter.h), publishes the result, and knocks at all members (EFFECT_KNOCK).
+ * It knocks again when a member or a setting has changed, because a host that has rebooted has forgotten all knocks.
  *
  * The rows need no majority, so the firewall of a host that is cut off can be opened on that host. Each host has its
  * own row of openings, so that two of them never conflict.

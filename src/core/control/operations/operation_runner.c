@@ -138,14 +138,16 @@ static void check_admission(struct operation *op)
 
     for (const struct operation_row *other = open.items; other < open.items + open.count; other++) {
         if (conflicts_with(op, other))
-            operation_fail(op, "%s is under way: wait for it, or run `kith operations cancel %s`",
-                           operation_describe(other->kind, other->stack, other->service, op->mem),
-                           ulid_text(&other->id).s);
+            operation_fail(
+                op, "%s is under way: wait for it, or run `kith cluster operations cancel %s`",
+                operation_describe(other->kind, other->stack, other->service, op->mem),
+                ulid_text(&other->id).s);
     }
     if (state_get_any(op->turn->state, TABLE_ID_OPERATION, ulid_bytes(&op->row.id)))
         operation_fail(op, "this id was used for another operation: use a new one");
     if (open.count >= OPEN_MAX && !is_restore(&op->row))
-        operation_fail(op, "%u operations are under way: see `kith operations`", open.count);
+        operation_fail(op, "%u operations are under way: see `kith cluster operations`",
+                       open.count);
     wire_encode_unchecked(&encoded, &operation_row_struct, &op->row);
     if (encoded.len > DRAFT_MAX ||
         wire_check(&operation_row_struct, &op->row, &(struct wire_error){0}))

@@ -40,7 +40,7 @@ void operation_runner_on_row(struct control *c, const struct turn *t, const stru
 kith_time operation_runner_reconcile(struct control *c, struct turn *t);
 /* Takes the responses to the operations' requests out of the turn's effects. Call it after all other parts. */
 void operation_runner_collect(struct control *c, struct turn *t);
-/* For `kith info`. Returns false if no operation is stored. */
+/* For `kith host info`. Returns false if no operation is stored. */
 bool operation_runner_count_open(const struct state *state, uint32_t *ret);
 
 #endif

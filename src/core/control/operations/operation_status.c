@@ -44,7 +44,8 @@ static struct problem find_obstacle(const struct catalog *c, const struct operat
         row->step_ms < cluster_time_now(c->state) / KITH_MS - CLEAN_UP_SLOW_MS)
         return (struct problem){
             "has not removed its temporary data yet",
-            arena_printf(mem, "It keeps trying: `kith operations %s` shows what it waits for.",
+            arena_printf(mem,
+                         "It keeps trying: `kith cluster operations %s` shows what it waits for.",
                          ulid_text(&row->id).s)};
     return (struct problem){0};
 }
@@ -84,7 +85,8 @@ static struct problem find_unfinished_work(const struct catalog *c, struct opera
         return (struct problem){0};
     return (struct problem){
         "is incomplete",
-        arena_printf(mem, BYTES_FMT " `kith operations cancel %s` accepts the present state.",
+        arena_printf(mem,
+                     BYTES_FMT " `kith cluster operations cancel %s` accepts the present state.",
                      BYTES_ARG(row->remedy), ulid_text(&row->id).s)};
 }
 

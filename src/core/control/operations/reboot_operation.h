@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_REBOOT_OPERATION_H
 #define KITH_CONTROL_REBOOT_OPERATION_H
 /*
- * Reboots hosts in turn (`kith reboot`). For each host the round waits until the cluster can spare it
+ * Reboots hosts in turn (`kith host reboot`). For each host the round waits until the cluster can spare it
  * (reboot_checks.h), takes it out of DNS, waits until resolvers have forgotten it, has it hand over what can run
  * elsewhere, and reboots it. The host is back when its member row has another kernel's boot id. At the end, the
  * instances are spread again.

@@ -145,7 +145,7 @@ static bool finish_restore(struct operation *op)
     if (row->step == STEP_RESTORE && count_restored(row) < row->slots_n)
         row->remedy = bytes_str(arena_printf(
             op->mem,
-            "It has confirmed %u of %u slots: see `kith operations %s`, and repeat `kith restore %s%s`, with --at if there are newer backups.",
+            "It has confirmed %u of %u slots: see `kith cluster operations %s`, and repeat `kith restore %s%s`, with --at if there are newer backups.",
             count_restored(row), row->slots_n, ulid_text(&row->id).s, format_target(op),
             row->service.len ? "" : " --all"));
     return true;
@@ -208,10 +208,11 @@ static void hold_lost(struct operation *op)
 static void fail_without_storage(struct operation *op, struct slot_restore *slot, struct bytes why)
 {
     slot->state = SLOT_RESTORE_STATE_FAILED;
-    operation_log(
-        op, OPERATION_LEVEL_ERROR,
-        "%s got no new storage%s" BYTES_FMT ". `kith why-not " BYTES_FMT "` shows where it fits",
-        name_slot(op, slot), why.len ? ": " : "", BYTES_ARG(why), BYTES_ARG(slot->service));
+    operation_log(op, OPERATION_LEVEL_ERROR,
+                  "%s got no new storage%s" BYTES_FMT ". `kith debug why-not " BYTES_FMT
+                  "` shows where it fits",
+                  name_slot(op, slot), why.len ? ": " : "", BYTES_ARG(why),
+                  BYTES_ARG(slot->service));
 }
 
 /* The status does not report the hold of a slot that runs again, although it would block the next start. */
@@ -343,9 +344,10 @@ static void begin_held(struct operation *op, const struct backup_info *info)
     uint32_t index = find_entry(&op->row, info);
 
     if (!has_storage(info) && !operation_has_timed_out(op)) {
-        operation_wait(
-            op, "%s waits for its new storage: `kith why-not " BYTES_FMT "` shows where it fits",
-            name_slot(op, &entry), BYTES_ARG(info->service));
+        operation_wait(op,
+                       "%s waits for its new storage: `kith debug why-not " BYTES_FMT
+                       "` shows where it fits",
+                       name_slot(op, &entry), BYTES_ARG(info->service));
         return;
     }
     if (index == op->row.slots_n && !slot_restore_add(op, entry))
@@ -424,7 +426,7 @@ static bool finish_recovery(struct operation *op)
     if (is_held)
         operation_log(
             op, OPERATION_LEVEL_PROGRESS,
-            "nothing starts on the remaining data until `kith restore %s --lost` succeeds, or `kith backups release %s` accepts them as they are",
+            "nothing starts on the remaining data until `kith restore %s --lost` succeeds, or `kith instance skip-restore %s` accepts them as they are",
             format_target(op), format_target(op));
     return true;
 }

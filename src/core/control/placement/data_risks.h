@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_DATA_RISKS_H
 #define KITH_CONTROL_DATA_RISKS_H
-/* Finds data that is less protected than its service specifies. Alerts, counters and `kith exposure` all use this. */
+/* Finds data that is less protected than its service specifies. Alerts, counters and `kith debug exposure` all use
+ * this. */
 #include "core/control/catalog/catalog.h"
 #include "core/state/turn.h"
 

@@ -3,8 +3,8 @@
 /*
  * Like the Kubernetes descheduler, moves running instances that violate an affinity rule (place.with or place.not_with,
  * see colocation.h), because the other service moved or the rule is new. One host does this for the whole cluster, so
- * that two services with anti-affinity do not both leave. Moves work like `kith move`, one slot (replica) of a service
- * at a time, and only if another host can run the slot: nothing is stopped for a rule.
+ * that two services with anti-affinity do not both leave. Moves work like `kith instance move`, one slot (replica) of a
+ * service at a time, and only if another host can run the slot: nothing is stopped for a rule.
  *
  * If a service runs nowhere because every host has a conflicting service, the descheduler frees the host with the
  * fewest conflicting instances by moving them away.

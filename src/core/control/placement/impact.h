@@ -2,7 +2,7 @@
 #define KITH_CONTROL_IMPACT_H
 /*
  * Predicts which services stop or degrade when others are lost, by following dependency edges under the rules of
- * host/instance_deps.h. `kith impact`, `kith what-if` and `kith exposure` all use it.
+ * host/instance_deps.h. `kith debug impact`, `kith debug what-if` and `kith debug exposure` all use it.
  *
  * If a `needs` dependency is down, the dependent reacts as the edge specifies. If another dependency is down, or one in
  * `needs` or `wants` is degraded, the dependent degrades. The most severe effect applies. Ignored edges and stopped

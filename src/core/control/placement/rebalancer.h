@@ -2,11 +2,11 @@
 #define KITH_CONTROL_REBALANCER_H
 /*
  * Slow rebalancing. Running instances stay where they are, so the load is uneven after a host joins or returns. The
- * coordinator of the zero id corrects that by moving one instance at a time, as `kith move` does.
+ * coordinator of the zero id corrects that by moving one instance at a time, as `kith instance move` does.
  *
  * It moves only after REBALANCE_QUIET_PERIOD in which no host was missing and nothing was deployed or moved. A service
  * that is unhealthy, or has restarted in that time, stays where it is. Moves are REBALANCE_INTERVAL apart, or back to
- * back after `kith rebalance`.
+ * back after `kith cluster rebalance`.
  *
  * A move must help: the source has at least two more instances of the service than the target, or as many and at least
  * two more in total. It never moves instances with persistent data, services that run on every host, or packed services
@@ -23,7 +23,7 @@
 
 #define REBALANCE_QUIET_PERIOD (5 * KITH_MIN)
 #define REBALANCE_INTERVAL     (20 * KITH_MIN)
-#define REBALANCE_POLL         (1 * KITH_MIN) /* health poll interval; 1 s after `kith rebalance` */
+#define REBALANCE_POLL         (1 * KITH_MIN) /* health poll interval; 1 s after `kith cluster rebalance` */
 
 struct context;
 struct scheduler;

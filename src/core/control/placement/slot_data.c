@@ -33,7 +33,7 @@ bool slot_data_is_pinned(const struct catalog *c, const struct placement *p)
         return false;
     struct data_location data = slot_data_locate_placed(c, p);
 
-    /* It stays pinned after `kith move --empty`, so that it never starts from an abandoned copy. */
+    /* It stays pinned after `kith instance move --empty`, so that it never starts from an abandoned copy. */
     return !ulid_is_zero(&data.lineage) || !ulid_is_zero(&p->row.lineage);
 }
 
@@ -290,7 +290,7 @@ void slot_data_fill_placement(const struct catalog *c, const struct service *s,
             row->lineage = previous->row.lineage; /* the lineage it is starting with */
         if (!ulid_is_zero(&row->lineage) && !ulid_equal(&row->lineage, &current.lineage))
             row->previous_lineage = current.lineage;
-        /* `kith move --empty` has asked for a new lineage while a version without data still runs. */
+        /* `kith instance move --empty` has asked for a new lineage while a version without data still runs. */
         if (ulid_is_zero(&row->lineage) && ulid_is_zero(&previous->row.node) &&
             ulid_is_zero(&previous->row.data_node) && !ulid_is_zero(&previous->row.lineage)) {
             row->lineage = row->instance;

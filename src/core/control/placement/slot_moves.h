@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_SLOT_MOVES_H
 #define KITH_CONTROL_SLOT_MOVES_H
 /*
- * Maintains the history in a placement row, for `kith blame`: the command that caused the placement, and the slot's
- * recent moves between hosts. A slot's first placement has no list of moves. Neither do a job's placements, since each
- * run is placed separately.
+ * Maintains the history in a placement row, for `kith service blame`: the command that caused the placement, and the
+ * slot's recent moves between hosts. A slot's first placement has no list of moves. Neither do a job's placements,
+ * since each run is placed separately.
  */
 #include "core/control/common/context.h"
 

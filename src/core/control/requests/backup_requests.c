@@ -131,7 +131,7 @@ static bool fail_no_data(struct request_ctx *req, const struct service *s, struc
     if (replicas_awaits_data(&req->c->catalog, s))
         return REFUSE(req, REJECTED,
                       BYTES_FMT
-                      " belongs to a realm that is not active in this cluster: see `kith standby`",
+                      " belongs to a realm that is not active in this cluster: see `kith realm ls`",
                       BYTES_ARG(s->row.name));
     return REFUSE(req, NOT_READY,
                   BYTES_FMT " has not started on any host yet, so its data has no location",
@@ -297,7 +297,7 @@ static bool handle_hold(struct request_ctx *req, const struct hold_for_restore *
         restore_holds_cover(req->t->state, &(struct service_spec){.stack.name = stack},
                             &(struct slot){.len = SLOT_ORDINAL_LEN}))
         return REFUSE(req, REJECTED,
-                      "its whole stack still waits: `kith backups release -p " BYTES_FMT
+                      "its whole stack still waits: `kith instance skip-restore -p " BYTES_FMT
                       "` starts it",
                       BYTES_ARG(stack));
     waiter_respond_done(&client, req->t,
@@ -578,7 +578,7 @@ static void set_secrets(const struct context *c, struct turn *t, const struct ho
                             wire_text_sanitize(&mem, bytes_str(text), DONE_TEXT_MAX));
     else
         host_query_fail(t, query, FAIL_CODE_REJECTED,
-                        "not all secrets could be stored: see `kith secret list`");
+                        "not all secrets could be stored: see `kith secret ls`");
     buf_deinit(&set);
     buf_deinit(&kept);
     arena_deinit(&mem);

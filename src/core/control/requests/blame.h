@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_BLAME_H
 #define KITH_CONTROL_BLAME_H
 /*
- * `kith blame service NAME`: the changes to a service in chronological order, each with its author and the chain of
+ * `kith service blame NAME`: the changes to a service in chronological order, each with its author and the chain of
  * commands that caused it. The list is built from three kinds of rows:
  *
  *   commands     of users, autoscaling and auto-remediation, while they are retained; refused ones changed nothing

@@ -57,7 +57,7 @@ static void print_copy(struct buf *out, struct exposure_report *report, const st
     if (!prediction.has_copy) {
         buf_str(out, "no standby copy");
         if (v->pool.realm.len)
-            buf_printf(out, " in this cluster (see `kith verify " BYTES_FMT "`)",
+            buf_printf(out, " in this cluster (see `kith realm verify " BYTES_FMT "`)",
                        BYTES_ARG(v->pool.realm));
         return;
     }

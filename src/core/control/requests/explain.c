@@ -107,7 +107,7 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
     if (volume && ulid_equal(&volume->home, &data_host) && volume->pool.realm.len) {
         buf_printf(text,
                    "the volume " BYTES_FMT " is on " BYTES_FMT
-                   ", which is down. In the standby cluster, `kith takeover " BYTES_FMT
+                   ", which is down. In the standby cluster, `kith realm takeover " BYTES_FMT
                    " --force` continues with its copy. `kith volume move " BYTES_FMT
                    " --empty` starts here without data",
                    BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &data_host)),
@@ -127,7 +127,7 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
     if (!slot_data_is_persistent(&c->catalog, s, p)) {
         buf_printf(
             text,
-            "that host is unreachable, and may still run it: `partition: owner` waits for that host. `kith forget " BYTES_FMT
+            "that host is unreachable, and may still run it: `partition: owner` waits for that host. `kith host rm " BYTES_FMT
             "` starts it elsewhere",
             BYTES_ARG(node_name(&c->catalog, &data_host)));
         return true;
@@ -135,7 +135,7 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
     slot_print(&slot, &p->slot);
     buf_printf(text,
                "its data is on " BYTES_FMT
-               ", which is down: it waits for that host. `kith move " BYTES_FMT
+               ", which is down: it waits for that host. `kith instance move " BYTES_FMT
                "/%s --empty` starts it elsewhere without the data",
                BYTES_ARG(node_display_name(&c->catalog, &data_host)), BYTES_ARG(s->row.name),
                buf_cstr(&slot));
@@ -448,7 +448,7 @@ static void add_summary(struct text_reply *l, struct context *c, struct turn *t,
     if (realm_is_standby_service(t->state, s->row.name, &realm, &mem))
         text_reply_add(l,
                        "it belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
-                       " (`kith standby`)",
+                       " (`kith realm ls`)",
                        BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
     arena_deinit(&mem);
     if (s->is_job) {
@@ -480,7 +480,7 @@ static void add_rule_violation(struct text_reply *l, const struct catalog *c,
     text_reply_add(l, "  violates a placement rule: that host %s; %s", buf_cstr(&why),
                    descheduler_can_move(startable_spec(c, s))
                        ? "it moves as soon as another host can run it"
-                       : "it stays until `kith move` moves it");
+                       : "it stays until `kith instance move` moves it");
     buf_deinit(&why);
 }
 
@@ -551,9 +551,9 @@ static void add_service(struct text_reply *l, const struct scheduler *scheduler,
 
     add_summary(l, c, t, s);
     if (rollback.len)
-        text_reply_add(l,
-                       "the last applied version was rolled back: " BYTES_FMT " (`kith rollout`)",
-                       BYTES_ARG(rollback));
+        text_reply_add(
+            l, "the last applied version was rolled back: " BYTES_FMT " (`kith service rollout`)",
+            BYTES_ARG(rollback));
     if (*progress.problem)
         text_reply_add(l, "%s (%s): %s", progress_phase_name(progress.phase),
                        blocker_name(progress.blocker), progress.cause);

@@ -84,7 +84,8 @@ static const char *check_range(struct bytes range, bool is_permanent, struct are
                             "such as 10.0.0.0/8, and do not write IPv4 addresses as IPv6",
                             BYTES_ARG(range));
     if (is_permanent && bytes_equal_str(bytes_of(range.data + range.len - 2, 2), "/0"))
-        return arena_printf(mem, BYTES_FMT " allows everyone: use `kith firewall off` or `open`",
+        return arena_printf(mem,
+                            BYTES_FMT " allows everyone: use `kith cluster firewall off` or `open`",
                             BYTES_ARG(range));
     return NULL;
 }
@@ -96,7 +97,7 @@ static const char *check_request(const struct put_firewall *r, struct arena *mem
     if (r->for_ms && r->action != FIREWALL_ACTION_OPEN)
         return "only an opening has a duration";
     if (r->for_ms > FIREWALL_OPEN_MAX_MS)
-        return "an opening lasts at most 24h: allow the range with `kith firewall on` instead";
+        return "an opening lasts at most 24h: allow the range with `kith cluster firewall on` instead";
     if (r->ranges_n && r->action == FIREWALL_ACTION_OFF)
         return "turning the firewall off takes no ranges";
     for (uint32_t i = 0; i < r->ranges_n && !why && !clears_ranges(r); i++)
@@ -113,7 +114,7 @@ static const char *check_members(const struct members *members, struct arena *me
         if (m->state == MEMBER_STATE_DEAD && m->row && !m->forgotten)
             return arena_printf(mem,
                                 "host " BYTES_FMT " is down, and could be locked out: bring it "
-                                "back, or run `kith forget " BYTES_FMT "`",
+                                "back, or run `kith host rm " BYTES_FMT "`",
                                 BYTES_ARG(m->row->name), BYTES_ARG(m->row->name));
     }
     return NULL;
@@ -157,10 +158,11 @@ static int switch_firewall(struct context *c, struct turn *t, const struct put_f
         s.allowed_n = clears_ranges(r) ? 0 : r->ranges_n;
     }
     if (s.enabled)
-        buf_printf(text,
-                   "the firewall is on, and allows the members and %u other range%s. `kith -a "
-                   "HOST` works only from there. `kith firewall` names hosts that cannot apply it",
-                   (unsigned)s.allowed_n, s.allowed_n == 1 ? "" : "s");
+        buf_printf(
+            text,
+            "the firewall is on, and allows the members and %u other range%s. `kith -a "
+            "HOST` works only from there. `kith cluster firewall` names hosts that cannot apply it",
+            (unsigned)s.allowed_n, s.allowed_n == 1 ? "" : "s");
     else
         buf_str(text, "the firewall is off");
     if (!s.enabled && !was_enabled)
@@ -223,7 +225,7 @@ static int open_firewall(struct context *c, struct turn *t, const struct put_fir
     buf_printf(text, "the cluster's ports are open to %s for ",
                r->ranges_n ? "these addresses" : "everyone");
     duration_print_ms(text, r->for_ms);
-    buf_str(text, "; `kith firewall on` closes them earlier");
+    buf_str(text, "; `kith cluster firewall on` closes them earlier");
     buf_deinit(&value);
     return result;
 }
@@ -237,7 +239,7 @@ static const char *find_obstacle(const struct context *c, const struct turn *t,
         return check_members(c->catalog.members, mem);
     if (!why && r->action == FIREWALL_ACTION_OPEN &&
         merge_openings(c, t, r, mem).items_n > FIREWALL_OPENINGS_ITEMS_MAX_ITEMS)
-        return "there are too many openings: `kith firewall on` ends them";
+        return "there are too many openings: `kith cluster firewall on` ends them";
     return why;
 }
 

@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_FIREWALL_REQUESTS_H
 #define KITH_CONTROL_FIREWALL_REQUESTS_H
-/* The requests of `kith firewall`. They validate and write the rows of core/control/network/port_guard.h. */
+/* The requests of `kith cluster firewall`. They validate and write the rows of core/control/network/port_guard.h. */
 #include "core/control/common/context.h"
 
 #define FIREWALL_OPEN_DEFAULT_MS (15 * 60 * 1000)

@@ -173,7 +173,7 @@ static void handle_get_graph(struct context *c, struct turn *t, const struct inc
         response.edges_n > SERVICE_GRAPH_EDGES_MAX_ITEMS) {
         turn_fail(
             t, in, FAIL_CODE_BAD_REQUEST,
-            "a graph of %u services and %u edges is too large to show: use `kith why NAME` or `kith impact NAME` for one service",
+            "a graph of %u services and %u edges is too large to show: use `kith why NAME` or `kith debug impact NAME` for one service",
             response.nodes_n, response.edges_n);
         return;
     }
@@ -282,7 +282,7 @@ static void fail_unknown_version(struct turn *t, const struct incoming *in,
     turn_fail(t, in, FAIL_CODE_NOT_FOUND,
               "the graph has no version \"" BYTES_FMT
               "\": give a number from 0 to %u, or a command "
-              "that `kith graph versions` lists",
+              "that `kith debug graph versions` lists",
               BYTES_ARG(text), edge_history_newest(h));
 }
 

@@ -181,11 +181,12 @@ void jobs_explain(struct text_reply *l, struct context *c, struct turn *t, const
     else
         explain_run(l, &runs[0], &mem);
     if (job_runs_is_waiting_for_data(&c->catalog, s, &data_host))
-        text_reply_add(
-            l,
-            "no run can start: its data is on " BYTES_FMT ", which is down; `kith move " BYTES_FMT
-            " --empty` continues without the data",
-            BYTES_ARG(node_display_name(&c->catalog, &data_host)), BYTES_ARG(s->row.name));
+        text_reply_add(l,
+                       "no run can start: its data is on " BYTES_FMT
+                       ", which is down; `kith instance move " BYTES_FMT
+                       " --empty` continues without the data",
+                       BYTES_ARG(node_display_name(&c->catalog, &data_host)),
+                       BYTES_ARG(s->row.name));
     else if (s->row.desired != DESIRED_RUNNING)
         text_reply_add(l, "no run starts while it is stopped");
     else if (runs[0].next_ms)

@@ -96,10 +96,12 @@ static void check_hosts(struct notices *all)
                 "the kithd of " BYTES_FMT " has crashed or was killed, and started again %s ago",
                 BYTES_ARG(m->row->name), print_duration(all, all->now_ms - m->row->started_ms));
         if (m->row->reboot_required)
-            add_notice(all, "reboots",
-                       window_ms ? "It reboots in the window. `kith reboot` does not wait for that."
-                                 : "Run `kith reboot`, or set a window with `kith reboot window`.",
-                       BYTES_FMT " needs a reboot", BYTES_ARG(m->row->name));
+            add_notice(
+                all, "reboots",
+                window_ms
+                    ? "It reboots in the window. `kith host reboot` does not wait for that."
+                    : "Run `kith host reboot`, or set a window with `kith host reboot window`.",
+                BYTES_FMT " needs a reboot", BYTES_ARG(m->row->name));
     }
     if (omitted)
         add_notice(all, "reboots", "See `kith members`.",
@@ -130,7 +132,7 @@ static void check_tokens(struct notices *all)
                        print_duration(all, token->expires_ms - all->now_ms)),
             "token-expiring", token->accessor);
     if (tokens.omitted)
-        add_notice(all, "tokens", "See `kith token list`.", "further tokens that expire soon: %u",
+        add_notice(all, "tokens", "See `kith token ls`.", "further tokens that expire soon: %u",
                    tokens.omitted);
 }
 

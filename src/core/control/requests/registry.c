@@ -1,6 +1,6 @@
 /*
- * `kith registry`: how many rows each table has on this host, and which are stale (commands/stale_rows.h). `kith refs`:
- * where services are named, and what these names resolve to (services/references.h).
+ * `kith cluster state`: how many rows each table has on this host, and which are stale (commands/stale_rows.h). `kith
+ * debug refs`: where services are named, and what these names resolve to (services/references.h).
  */
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/stale_rows.h"
@@ -67,7 +67,7 @@ static void list_stale(void *arg, const struct stale_row *entry)
 {
     struct stale_listing *l = arg;
     struct bytes table = table_name(entry->row->table, l->mem);
-    struct bytes remedy = bytes_str(entry->remedy ? entry->remedy : "kith registry collect");
+    struct bytes remedy = bytes_str(entry->remedy ? entry->remedy : "kith cluster state collect");
 
     for (uint32_t k = l->count; k-- > 0 && bytes_equal(l->items[k].table, table);) {
         if (bytes_equal(l->items[k].subject, entry->subject) &&

@@ -154,7 +154,7 @@ static void receive_forwarded(struct control *c, struct turn *t, const struct in
 
 #include "core/wire/gen/dispatch.inc"
 
-/* Whether the sender was removed with `kith forget`. Such a host deletes its data as soon as it learns of the
+/* Whether the sender was removed with `kith host rm`. Such a host deletes its data as soon as it learns of the
  * removal, so it would neither use nor return a lease or a run. */
 static bool is_from_forgotten_host(const struct control *c, const struct incoming *in)
 {

@@ -242,9 +242,9 @@ static const char *check_restore(struct action *a, const struct catalog *c)
         return "these are the data of another volume or slot: `kith volume export` and `kith volume import` copy them";
     if (!ulid_equal(&a->target.node, &a->item.node))
         return arena_printf(&a->mem,
-                            "these data are on " BYTES_FMT ": first run `kith %smove " BYTES_FMT
+                            "these data are on " BYTES_FMT ": first run `kith %s move " BYTES_FMT
                             " " BYTES_FMT " --wait`",
-                            BYTES_ARG(host), v ? "volume " : "", BYTES_ARG(a->request.name),
+                            BYTES_ARG(host), v ? "volume" : "instance", BYTES_ARG(a->request.name),
                             BYTES_ARG(host));
     struct data_lock lock = make_lock(a, c);
 
@@ -472,7 +472,7 @@ static void describe_unrestored(struct buf *out, const struct volume *v,
     buf_printf(out, "%s" BYTES_FMT,
                out->len ? ", " : "tied volumes keep their present data: ", BYTES_ARG(v->name));
     if (item)
-        buf_printf(out, " (`kith volume restore " BYTES_FMT " %s` restores the same instant)",
+        buf_printf(out, " (`kith volume revert " BYTES_FMT " %s` restores the same instant)",
                    BYTES_ARG(v->name), ulid_text(&item->data.id).s);
     else
         buf_str(out, " (no data of that instant are retained)");

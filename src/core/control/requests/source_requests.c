@@ -1,4 +1,4 @@
-/* The requests of `kith redeploy` and `kith auto-update`. */
+/* The requests of `kith redeploy` and `kith release auto-update`. */
 #include "core/control/commands/release_drift.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"

@@ -153,7 +153,7 @@ static int store_settings(struct context *c, struct turn *t, struct telemetry_se
 static const char *result_text(const struct telemetry_settings *s)
 {
     if (telemetry_rules_sinks(s))
-        return "the settings are stored; `kith telemetry` shows the state of the exports";
+        return "the settings are stored; `kith cluster telemetry` shows the state of the exports";
     return wire_is_zero(&telemetry_settings_struct, s)
                ? "telemetry is off, and its settings are removed"
                : "the settings are stored; nothing is exported without --logs, --metrics or --traces";

@@ -38,7 +38,7 @@ static const char *explain_dead_host(const struct catalog *c, struct arena *mem)
         if (!m->forgotten && m->state == MEMBER_STATE_DEAD)
             return arena_printf(mem,
                                 BYTES_FMT " is unreachable, and could run the stack beside Docker: "
-                                          "wait for that host, or `kith forget` it if it is lost",
+                                          "wait for that host, or `kith host rm` it if it is lost",
                                 BYTES_ARG(node_display_name(c, &m->id)));
     }
     return NULL;

@@ -105,7 +105,7 @@ static void count_impact(struct text_reply *l, struct impact *analysis, const st
     if (stop || degrade)
         text_reply_add(
             l,
-            "of the services that depend on this, %u would be down and %u degraded: `kith impact " BYTES_FMT
+            "of the services that depend on this, %u would be down and %u degraded: `kith debug impact " BYTES_FMT
             "`",
             stop, degrade, BYTES_ARG(host));
     arena_deinit(&mem);

@@ -32,7 +32,7 @@ static void explain_ranking(struct text_reply *l, struct scheduler *scheduler,
     if (best == h) {
         text_reply_add(
             l,
-            "it would be chosen now, but running instances are not moved; `kith move " BYTES_FMT
+            "it would be chosen now, but running instances are not moved; `kith instance move " BYTES_FMT
             "/%s " BYTES_FMT "` moves it there",
             BYTES_ARG(eval->service->row.name), text_reply_format_slot(l, &eval->slot),
             BYTES_ARG(node_name(&c->catalog, &h->node)));
@@ -109,7 +109,7 @@ static void explain_binding(struct text_reply *l, const struct context *c,
     }
     text_reply_add(l, "slot %s is bound to " BYTES_FMT ", which has its data%s",
                    text_reply_format_slot(l, &eval->slot), BYTES_ARG(host),
-                   eval->service->is_job ? "" : "; `kith move` moves the data too");
+                   eval->service->is_job ? "" : "; `kith instance move` moves the data too");
 }
 
 static void explain_choice(struct text_reply *l, struct scheduler *scheduler,
@@ -128,7 +128,7 @@ static void explain_choice(struct text_reply *l, struct scheduler *scheduler,
         if (quarantines_has(&c->quarantines, &h->node, t->wall_us / KITH_MS))
             text_reply_add(
                 l,
-                "it is quarantined after repeated failures, so other hosts come first: see `kith heal --all`; `kith undrain " BYTES_FMT
+                "it is quarantined after repeated failures, so other hosts come first: see `kith cluster heal --all`; `kith host undrain " BYTES_FMT
                 "` ends that",
                 BYTES_ARG(node_name(&c->catalog, &h->node)));
         explain_ranking(l, scheduler, c, t, eval, ranking, h);
@@ -141,7 +141,7 @@ static void explain_choice(struct text_reply *l, struct scheduler *scheduler,
         break;
     case EXCLUDED_DRAINED:
         text_reply_add(
-            l, "the host is drained: `kith undrain " BYTES_FMT "` makes it schedulable again",
+            l, "the host is drained: `kith host undrain " BYTES_FMT "` makes it schedulable again",
             BYTES_ARG(node_name(&c->catalog, &h->node)));
         break;
     case EXCLUDED_DATA_ELSEWHERE:

@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_WHY_NOT_H
 #define KITH_CONTROL_WHY_NOT_H
-/* Implements `kith why-not`: explains why a service is not placed on a host, by the real placement rules
+/* Implements `kith debug why-not`: explains why a service is not placed on a host, by the real placement rules
  * (placement/host_select.h). */
 #include "core/control/common/context.h"
 

@@ -153,7 +153,7 @@ static bool explain_import(struct text_reply *l, const struct context *c, const 
     if (!bridge_state_is_up(t, c->catalog.members, bridge)) {
         text_reply_add(
             l,
-            "calls through the gateways fail, because the bridge is down: run `kith probe @" BYTES_FMT
+            "calls through the gateways fail, because the bridge is down: run `kith host probe @" BYTES_FMT
             "`",
             BYTES_ARG(bridge));
     } else if (s.refuses_calls) {
@@ -165,10 +165,11 @@ static bool explain_import(struct text_reply *l, const struct context *c, const 
     } else {
         explain_callers(l, &c->catalog, t, service, name);
         if (s.port)
-            text_reply_add(l,
-                           "the gateways forward only to its TCP port %u; `kith probe @" BYTES_FMT
-                           "` tests them",
-                           s.port, BYTES_ARG(bridge));
+            text_reply_add(
+                l,
+                "the gateways forward only to its TCP port %u; `kith host probe @" BYTES_FMT
+                "` tests them",
+                s.port, BYTES_ARG(bridge));
     }
     return true;
 }
@@ -190,7 +191,7 @@ bool why_remote_explain(struct text_reply *l, const struct endpoint_set *ep,
         text_reply_add(l, "there is no service " BYTES_FMT " here, and " BYTES_FMT " %s",
                        BYTES_ARG(service), BYTES_ARG(bridge),
                        bridge_state_is_up(t, c->catalog.members, bridge)
-                           ? "does not export one: run `kith why-not` there"
+                           ? "does not export one: run `kith debug why-not` there"
                            : "is not connected");
     return true;
 }

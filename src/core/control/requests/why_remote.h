@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_WHY_REMOTE_H
 #define KITH_CONTROL_WHY_REMOTE_H
-/* The output of `kith why-not SERVICE@CLUSTER`: why another cluster cannot discover a service of this one, and why
- * this one cannot call that cluster's service of the same name. */
+/* The output of `kith debug why-not SERVICE@CLUSTER`: why another cluster cannot discover a service of this one, and
+ * why this one cannot call that cluster's service of the same name. */
 #include "core/control/common/context.h"
 #include "core/control/requests/text_reply.h"
 

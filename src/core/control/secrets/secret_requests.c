@@ -191,8 +191,7 @@ static void remove_secret(const struct context *c, struct turn *t, const struct 
     find_users(&users, c, name);
     if (!label_is_valid(name) || !state_get(t->state, TABLE_ID_SECRET, name)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
-                  "there is no secret " BYTES_FMT ": `kith secret list` lists them",
-                  BYTES_ARG(name));
+                  "there is no secret " BYTES_FMT ": `kith secret ls` lists them", BYTES_ARG(name));
     } else if (certificate_settings_use_secret(t->state, name)) {
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "the secret " BYTES_FMT
@@ -207,7 +206,7 @@ static void remove_secret(const struct context *c, struct turn *t, const struct 
         turn_fail(
             t, in, FAIL_CODE_REJECTED,
             "the secret " BYTES_FMT
-            " is the value of a telemetry header: change that with `kith telemetry set` first",
+            " is the value of a telemetry header: change that with `kith cluster telemetry set` first",
             BYTES_ARG(name));
     } else if (issuer) {
         turn_fail(t, in, FAIL_CODE_REJECTED,

@@ -28,7 +28,8 @@ enum on_loss edges_loss_policy(const struct service_spec *spec, uint32_t k); /* 
 /* by name */
 enum on_loss edges_find_loss_policy(const struct service_spec *spec, struct bytes need);
 
-/* How much a running service relies on the target of an edge. `kith impact` and the health scores both follow it. */
+/* How much a running service relies on the target of an edge. `kith debug impact` and the health scores both follow
+ * it. */
 enum edge_reliance {
     EDGE_RELIANCE_NONE, /* depends_on of something that need not keep serving, such as a migration */
     EDGE_RELIANCE_WEAK, /* it keeps running without it, degraded: `wants`, and any other depends_on */

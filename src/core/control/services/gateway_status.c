@@ -41,7 +41,7 @@ const char *gateway_bus_problem(const struct catalog *c)
 {
     return find_existing(c, BUS_SERVICE)
                ? NULL
-               : "its functions and queues need the message bus: run `kith messages on`";
+               : "its functions and queues need the message bus: run `kith bus on`";
 }
 
 const char *gateway_host_problem(const struct catalog *c, const struct ulid *node)

@@ -255,7 +255,7 @@ static void describe_item(struct buf *out, const struct spec_item *item)
     if (item->kind == SPEC_ITEM_IMAGE)
         buf_printf(out,
                    "the image " BYTES_FMT
-                   ", which no live host has: send it again with `kith push`, "
+                   ", which no live host has: send it again with `kith images push`, "
                    "or deploy that version from its source",
                    BYTES_ARG(image_reference_without_owner(item->id)));
     else if (item->kind == SPEC_ITEM_SECRET)

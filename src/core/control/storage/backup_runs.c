@@ -710,10 +710,10 @@ static void start_request(struct slot_ctx *v, const struct backup_request_row *r
         start_maintenance(v, STEP_REKEY, /* subset= */ 0);
     else if (restore_holds_cover(v->t->state, v->spec, &v->scope->slot))
         finish_run(v, BACKUP_OUTCOME_FAILED,
-                   "it waits for `kith restore --lost` or `kith backups release`");
+                   "it waits for `kith restore --lost` or `kith instance skip-restore`");
     else if (replicas_awaits_data(&v->c->catalog, v->service))
         finish_run(v, BACKUP_OUTCOME_FAILED,
-                   "its realm is not active in this cluster: see `kith standby`");
+                   "its realm is not active in this cluster: see `kith realm ls`");
     else
         start_prepare(v, request->action, request->force);
 }

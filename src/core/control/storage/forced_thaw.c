@@ -81,7 +81,7 @@ static const char *check_volume(const struct catalog *c, const struct volume *v,
         return "its host sees a majority of the voters, so it needs no thaw";
     if (v->state == VOLUME_STATE_STOPPING || v->state == VOLUME_STATE_STOPPED ||
         v->state == VOLUME_STATE_SWITCHING)
-        return "it is being moved, and only a majority can finish that: see `kith voters reset --help`";
+        return "it is being moved, and only a majority can finish that: see `kith cluster voters reset --help`";
     const char *fault = copy_status_find_home_fault(c, v, mem);
 
     return fault ? arena_printf(mem, "its host cannot serve it: %s", fault) : NULL;

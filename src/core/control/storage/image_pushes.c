@@ -152,9 +152,10 @@ static bool handle_push_image(struct push_context *ctx)
     if (!order.request.layers_n) /* the first request of a push */
         image_catalog_collect_tags(ctx->c, ctx->t, order.request.reference);
     if (!pushed_tags_can_put(ctx->t->state, order.request.reference)) {
-        turn_fail(ctx->t, ctx->in, FAIL_CODE_REJECTED,
-                  "an owner has at most %u pushed tags: remove some with `kith push --untag`",
-                  PUSHED_TAGS_MAX);
+        turn_fail(
+            ctx->t, ctx->in, FAIL_CODE_REJECTED,
+            "an owner has at most %u pushed tags: remove some with `kith images push --untag`",
+            PUSHED_TAGS_MAX);
         return true;
     }
     struct bytes previous =

@@ -348,7 +348,7 @@ void inventory_reconcile(struct inventory_tasks *tasks, const struct local_insta
     buf_reset(&tasks->restore);
 }
 
-/* Removes discarded directories from `kith data` too. */
+/* Removes discarded directories from `kith instance data` too. */
 static void delete_data_rows(struct context *c, struct turn *t, const struct inventory *found,
                              struct arena *mem)
 {

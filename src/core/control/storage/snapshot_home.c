@@ -222,7 +222,7 @@ static void begin_rollback(struct set_ctx *ctx, const struct service *s, const s
 
     if (!why && is_rollback_late(ctx, s, source))
         why = arena_printf(&ctx->editor.mem,
-                           LATE_MESSAGE "; `kith volume restore " BYTES_FMT " %s` completes it",
+                           LATE_MESSAGE "; `kith volume revert " BYTES_FMT " %s` completes it",
                            BYTES_ARG(ctx->editor.first_volume->name), ulid_text(source).s);
     if (!why)
         why = snapshot_why_blocked(c, ctx->w->turn->state, v ? v : ctx->editor.first_volume, source,

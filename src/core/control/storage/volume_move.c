@@ -81,17 +81,17 @@ static bool can_move(struct volume_ctx *w, const struct volume_group *group, con
                        ": see `kith volume adopt --help`",
                        BYTES_ARG(v->name));
         else if (v && v->leftovers_n + 3 > VOLUME_LEFTOVERS_MAX_ITEMS)
-            buf_printf(why, "too many lost hosts have a copy of " BYTES_FMT ": `kith forget` them",
+            buf_printf(why, "too many lost hosts have a copy of " BYTES_FMT ": `kith host rm` them",
                        BYTES_ARG(v->name));
     }
     if (!why->len &&
         (!node_is_alive(&w->context->catalog, to) || drains_has(&w->context->drains, to)))
         buf_printf(why, BYTES_FMT " is down or drained", BYTES_ARG(host_name(w, to)));
     if (!why->len && unplaceable)
-        buf_printf(why,
-                   BYTES_FMT " cannot run " BYTES_FMT ": `kith why-not " BYTES_FMT "` says why",
-                   BYTES_ARG(host_name(w, to)), BYTES_ARG(unplaceable->row.name),
-                   BYTES_ARG(unplaceable->row.name));
+        buf_printf(
+            why, BYTES_FMT " cannot run " BYTES_FMT ": `kith debug why-not " BYTES_FMT "` says why",
+            BYTES_ARG(host_name(w, to)), BYTES_ARG(unplaceable->row.name),
+            BYTES_ARG(unplaceable->row.name));
     return !why->len;
 }
 
@@ -105,8 +105,9 @@ bool volume_move_begin(struct volume_ctx *w, const struct volume *v,
         !(copy_status_find_best(&w->context->catalog, w->turn, v, &target) &&
           volume_ctx_is_candidate(w, &group, &v->home, &target)) &&
         !volume_ctx_choose_host(w, &group, &v->home, &target)) {
-        buf_str(why,
-                "no other host can run everything that mounts it: `kith why-not SERVICE` says why");
+        buf_str(
+            why,
+            "no other host can run everything that mounts it: `kith debug why-not SERVICE` says why");
         return false;
     }
     if (!can_move(w, &group, &target, why))

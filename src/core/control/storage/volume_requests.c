@@ -69,7 +69,7 @@ static bool find_host(struct volume_ctx *w, struct volume_request *r, const stru
     *ret = *named;
     if (ulid_is_zero(named) && !volume_ctx_choose_host(w, &group, except, ret))
         buf_str(&r->response,
-                "no host can run everything that mounts it: `kith why-not SERVICE` says why");
+                "no host can run everything that mounts it: `kith debug why-not SERVICE` says why");
     else if (!node_is_alive(&w->context->catalog, ret))
         buf_printf(&r->response, BYTES_FMT " is down", BYTES_ARG(host_name(w, ret)));
     return !r->response.len;

@@ -18,7 +18,7 @@
 #include "core/state/votes.h"
 #include "lib/base/histogram.h"
 
-/* The counters of `kith info`. The field names are also the displayed names. */
+/* The counters of `kith host info`. The field names are also the displayed names. */
 #define GOSSIP_COUNTS(X)                                                                           \
     X(probes_sent)                                                                                 \
     X(probes_answered) /* acks received, even late ones */                                         \

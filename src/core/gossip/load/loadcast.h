@@ -60,7 +60,7 @@ void loadcast_drain_topics(struct loadcast *l, struct turn *t);
 void loadcast_on_time(struct loadcast *l, struct turn *t);
 kith_time loadcast_deadline(const struct loadcast *l);
 
-/* Adds the counters with the prefix "load." for `kith info`. */
+/* Adds the counters with the prefix "load." for `kith host info`. */
 void loadcast_add_counters(const struct loadcast *l, struct info *ret, struct arena *mem);
 
 #endif

@@ -63,8 +63,8 @@ static void refuse_to_found(struct first_start *f, struct turn *t)
     f->stage = FIRST_START_WAITS;
     effect_log(t->out, LOG_WARN_,
                "this host started empty with a founder's token that it has used before, so it "
-               "creates no second cluster: run `kith join ADDR` with another member, or `kith "
-               "voters reset` if none is left");
+               "creates no second cluster: run `kith host join ADDR` with another member, or `kith "
+               "cluster voters reset` if none is left");
 }
 
 void first_start_update(struct gossip_ctx *core, struct turn *t, const struct seeds *seeds)

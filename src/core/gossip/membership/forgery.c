@@ -80,7 +80,7 @@ static struct row_sender verify_sender(const struct gossip_ctx *core,
 
 #define COMPROMISE_HINT                                                                            \
     ". Unless the sender runs an earlier version, which forwards rows unchecked, it may be "       \
-    "compromised: see `kith forget --revoke`"
+    "compromised: see `kith host rm --revoke`"
 
 /* All cases share one format string, so that the refusal log reports each sender only once. */
 static void log_refused_row(struct gossip_ctx *core, struct turn *t, struct bytes sender,

@@ -241,7 +241,7 @@ static const struct member *find_member_to_forget(const struct gossip_request *r
         m = find_predecessor(r, m, name);
     if (m->state == MEMBER_STATE_ALIVE) {
         turn_fail(t, in, FAIL_CODE_REJECTED,
-                  BYTES_FMT " is alive: run `kith leave` on that host first", BYTES_ARG(name));
+                  BYTES_FMT " is alive: run `kith host leave` on that host first", BYTES_ARG(name));
         return NULL;
     }
     return m;
@@ -260,7 +260,7 @@ static bool needs_majority(const struct gossip_request *r, const struct turn *t,
 
 #define NO_MAJORITY                                                                                \
     "; warning: it stays in the voter set, because only a majority of the voters can remove it, "  \
-    "and no majority is alive. If the missing voters will not return, run `kith voters reset`"
+    "and no majority is alive. If the missing voters will not return, run `kith cluster voters reset`"
 
 static const char *forgotten_text(bool revoked, bool no_majority)
 {
@@ -285,7 +285,7 @@ static void handle_forget(const struct gossip_request *r, struct turn *t, const 
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   BYTES_FMT " is a voter, and this host sees no majority of the voters: the others "
                             "may be running behind a partition. Bring them back, or run "
-                            "`kith voters reset` first if they are permanently lost",
+                            "`kith cluster voters reset` first if they are permanently lost",
                   BYTES_ARG(forget.node));
         return;
     }

@@ -163,13 +163,13 @@ static void verify_hello(struct hello_context *h, const struct hello_sender *sen
     else if (is_token_revoked(t, hello, mem))
         refuse_hello(
             h, t, in,
-            "the join token was created before a key was revoked: create a new one with `kith join-token create`",
+            "the join token was created before a key was revoked: create a new one with `kith cluster join-token`",
             true);
     else if (is_too_old(h, t, hello, &facts))
         refuse_hello(
             h, t, in,
             "the new host's version of Kith lacks releases, which the cluster uses: upgrade it, "
-            "or use a token from `kith join-token create --allow-older`",
+            "or use a token from `kith cluster join-token --allow-older`",
             true);
     else
         admit_sender(h, t, in, hello->certificate, &facts);

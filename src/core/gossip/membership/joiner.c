@@ -228,7 +228,7 @@ static int open_token(struct turn *t, const struct event_start *start, struct to
     keys_wipe(&ret->ring_secret, sizeof(ret->ring_secret));
     effect_log(t->out, LOG_WARN_,
                "the token has expired by this host's clock: if the clock is right, the host cannot "
-               "join, and needs a new token from `kith token new`");
+               "join, and needs a new token from `kith cluster join-token`");
     return problem;
 }
 
@@ -241,7 +241,7 @@ static void start_with_token(struct joiner *j, struct turn *t, const struct even
     if (problem == 0 && grant.kind != PRINCIPAL_KIND_NODE) {
         effect_log(t->out, LOG_ERROR_,
                    "cannot join: this token is for a person or an application; create a join token "
-                   "with `kith token new`");
+                   "with `kith cluster join-token`");
     } else if (problem != 0) {
         effect_log(t->out, LOG_ERROR_, "cannot join: %s", token_problem_text(problem));
     } else {
@@ -300,7 +300,7 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
     } else {
         effect_log(t->out, LOG_ERROR_,
                    "cannot join: no token was given and this data directory belongs to no cluster; "
-                   "create a token with `kith token new`");
+                   "create a token with `kith cluster join-token`");
     }
     for (uint32_t i = 0; i < start->seeds_n; i++)
         (void)seeds_add(&j->seeds, t->now_us, start->seeds[i]);
@@ -458,13 +458,13 @@ static void warn_no_seed(struct joiner *j, struct turn *t)
     else if (!j->core->is_member && seeds_all_lead_to(&j->seeds, &j->core->self))
         effect_log(t->out, LOG_WARN_,
                    "cannot join yet: this host is its only seed; add another with --seed or `kith "
-                   "join ADDR`");
+                   "host join ADDR`");
     if (j->core->first_start.awaited_seeds.len > 0)
         effect_log(
             t->out, LOG_WARN_,
             "this host started empty and waits for its seeds (%s): until all of them answer, "
             "it runs no jobs and grants no locks. If the cluster is new and they will not "
-            "come, run `kith voters reset`",
+            "come, run `kith cluster voters reset`",
             buf_cstr(&j->core->first_start.awaited_seeds));
     buf_deinit(&names);
     j->warn_at_us = t->now_us + KITH_HOUR;

@@ -1,9 +1,10 @@
 #ifndef KITH_GOSSIP_REAP_H
 #define KITH_GOSSIP_REAP_H
 /*
- * Automatically forgets members that are permanently gone: removes them from the member list, as `kith forget` does. So
- * a cluster with changing hosts does not list and probe every host that it ever had. After `kith leave` a member is
- * forgotten in a day. One that is dead, or has shut down, is forgotten after a retention time, the horizon (`kithd
+ * Automatically forgets members that are permanently gone: removes them from the member list, as `kith host rm` does.
+ * So a cluster with changing hosts does not list and probe every host that it ever had. After `kith host leave` a
+ * member is forgotten in a day. One that is dead, or has shut down, is forgotten after a retention time, the horizon
+ * (`kithd
  * --horizon`, a month by default).
  *
  * The rows that only that member may write are removed with it. A dead member may be behind a partition with half of

@@ -2,9 +2,9 @@
 #define KITH_GOSSIP_SEEDS_H
 /*
  * The addresses to which a peer sends hello to join its cluster or reconnect to it: those given at startup, in the
- * token and by `kith join`. Each is retried until a live member responds there, and again when that member is gone. So
- * two single-host clusters that started together find each other, and so do the sides of a partition. If all hosts have
- * new addresses, they find each other through the seeds that are DNS names.
+ * token and by `kith host join`. Each is retried until a live member responds there, and again when that member is
+ * gone. So two single-host clusters that started together find each other, and so do the sides of a partition. If all
+ * hosts have new addresses, they find each other through the seeds that are DNS names.
  *
  * A member that responds at a DNS name, or behind a router, does not list that seed among its addresses. It is assumed
  * to stay there for SEEDS_NAME_TTL. It may be this peer itself, which then receives its own hello. A seed that is one

@@ -1,7 +1,7 @@
 #ifndef KITH_GOSSIP_TOPIC_METRICS_H
 #define KITH_GOSSIP_TOPIC_METRICS_H
 /*
- * Metrics per pub/sub topic, for `kith info`: message counts, and the latency from the publisher to this peer
+ * Metrics per pub/sub topic, for `kith host info`: message counts, and the latency from the publisher to this peer
  * (histogram.h), regardless of the local recipient. The latency uses both wall clocks, so it includes their difference.
  * Topics beyond TOPIC_METRICS_MAX are counted together under the empty name.
  */

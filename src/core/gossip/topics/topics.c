@@ -6,7 +6,7 @@
 #include "core/gossip/topics/topic_tap.h"
 #include "lib/base/mem.h"
 
-/* Counters that `kith info` shows under these names. */
+/* Counters that `kith host info` shows under these names. */
 #define TOPICS_COUNTS(X)                                                                           \
     X(published)                                                                                   \
     X(dropped_at_origin) /* beyond the origin's or the lane's budget */                            \

@@ -16,7 +16,7 @@ static void add_cluster(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node, struct bytes *list, uint32_t *n)
 {
     if (node->kind != YAML_TEXT || !is_cluster(node->text))
-        schema_refuse(c, key, node->at, "must name clusters as `kith bridges` lists them");
+        schema_refuse(c, key, node->at, "must name clusters as `kith bridge ls` lists them");
     else
         list[(*n)++] = node->text;
 }

@@ -1,7 +1,7 @@
 #ifndef KITH_SPEC_PEERING_KEYS_H
 #define KITH_SPEC_PEERING_KEYS_H
 /*
- * The keys of a service document that refer to other clusters, by their local names (`kith bridges`):
+ * The keys of a service document that refer to other clusters, by their local names (`kith bridge ls`):
  *
  *     export: us                     that cluster may discover the service; or [us, eu], "*" for all,
  *                                    {to: [us], ports: [http]}

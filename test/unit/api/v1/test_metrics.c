@@ -26,13 +26,13 @@ static void metric_names_follow_the_naming_rule(void **state)
     metrics_write_counters(&out, list, sizeof(list) / sizeof(list[0]), &mem);
     assert_string_equal(
         buf_cstr(&out),
-        "# HELP kith_gossip_probe_late_seconds gossip.probe_late_us of kith info, see docs/reference/metrics.md.\n"
+        "# HELP kith_gossip_probe_late_seconds gossip.probe_late_us of kith host info, see docs/reference/metrics.md.\n"
         "# TYPE kith_gossip_probe_late_seconds gauge\n"
         "kith_gossip_probe_late_seconds 1.500000\n"
-        "# HELP kith_keys_voters keys.voters of kith info, see docs/reference/metrics.md.\n"
+        "# HELP kith_keys_voters keys.voters of kith host info, see docs/reference/metrics.md.\n"
         "# TYPE kith_keys_voters gauge\n"
         "kith_keys_voters 3\n"
-        "# HELP kith_keys_voters_total keys.voters of kith info, see docs/reference/metrics.md.\n"
+        "# HELP kith_keys_voters_total keys.voters of kith host info, see docs/reference/metrics.md.\n"
         "# TYPE kith_keys_voters_total counter\n"
         "kith_keys_voters_total 3\n"
         "# HELP kith_lane_frames_in_total By lane, see docs/reference/metrics.md.\n"
@@ -42,10 +42,10 @@ static void metric_names_follow_the_naming_rule(void **state)
         "# TYPE kith_lane_queued gauge\n"
         "kith_lane_queued{lane=\"member\"} 1\n"
         "kith_lane_queued{lane=\"state\"} 2\n"
-        "# HELP kith_peer_steps_total peer_steps of kith info, see docs/reference/metrics.md.\n"
+        "# HELP kith_peer_steps_total peer_steps of kith host info, see docs/reference/metrics.md.\n"
         "# TYPE kith_peer_steps_total counter\n"
         "kith_peer_steps_total 7\n"
-        "# HELP kith_services services of kith info, see docs/reference/metrics.md.\n"
+        "# HELP kith_services services of kith host info, see docs/reference/metrics.md.\n"
         "# TYPE kith_services gauge\n"
         "kith_services -1\n");
     buf_deinit(&out);

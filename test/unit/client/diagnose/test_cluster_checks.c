@@ -33,7 +33,7 @@ static void half_of_the_voters_are_no_quorum(void **state)
         buf_cstr(&out),
         "ok       hosts         1 of 1 alive\n"
         "failed   quorum        only 1 of 2 voters are alive, so locks, jobs and failovers are blocked\n"
-        "                       Bring the missing hosts back. If they are permanently lost, see `kith voters reset`.\n"
+        "                       Bring the missing hosts back. If they are permanently lost, see `kith cluster voters reset`.\n"
         "\n1 problem, 0 warnings.\n");
     buf_deinit(&out);
     findings_deinit(&f);

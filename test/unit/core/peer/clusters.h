@@ -123,7 +123,7 @@ void clusters_export(struct clusters *w, unsigned at, const char *to, const char
                      const char *topics);
 /* The role of another one there, of rules such as "write * deny key:a"; NULL: it has none any more. */
 void clusters_role(struct clusters *w, unsigned at, const char *of, const char *rules);
-/* What `kith can bridge:OF RIGHT OBJECT` says: "yes: ..." or "no: ...", or why there is no answer. */
+/* What `kith auth can bridge:OF RIGHT OBJECT` says: "yes: ..." or "no: ...", or why there is no answer. */
 const char *clusters_can(struct clusters *w, unsigned at, const char *of, const char *need);
 /* The port at which a cluster finds NAME or NAME@CLUSTER; 0: nowhere; the sum of several. */
 uint32_t clusters_find(struct clusters *w, unsigned at, const char *name);

@@ -256,7 +256,7 @@ static void info_waits_for_daemon_counters(void **state)
     effects_deinit(&out);
 }
 
-/* Of what `kith info` answers. */
+/* Of what `kith host info` answers. */
 static int64_t ask_counter(struct peer *p, kith_time at_us, const char *name)
 {
     struct effects out = {0};

@@ -123,7 +123,7 @@ static void every_problem_says_what_to_do(void **state)
 {
     (void)state;
     for (int problem = TOKEN_TEXT; problem <= TOKEN_EXPIRED; problem++)
-        assert_non_null(strstr(token_problem_text(problem), "kith token new"));
+        assert_non_null(strstr(token_problem_text(problem), "kith cluster join-token"));
     assert_string_equal(token_problem_text(0), "?");
     assert_string_equal(token_problem_text(TOKEN_EXPIRED + 1), "?");
 }

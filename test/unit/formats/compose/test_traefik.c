@@ -76,8 +76,9 @@ static void the_socket_is_refused_with_a_replacement(void **state)
 {
     (void)state;
     refuse("services:\n" PROXY("volumes: [/var/run/docker.sock:/s]"), "x-kith: {traefik: true}");
-    refuse("services: {w: {image: containrrr/watchtower, volumes: [/var/run/docker.sock:/s]}}",
-           "`kith auto-update on` replaces it; to omit this service, give it `profiles: [docker]`");
+    refuse(
+        "services: {w: {image: containrrr/watchtower, volumes: [/var/run/docker.sock:/s]}}",
+        "`kith release auto-update on` replaces it; to omit this service, give it `profiles: [docker]`");
 }
 
 static void the_proxy_is_left_out_but_its_settings_apply(void **state)

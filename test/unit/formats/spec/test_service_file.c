@@ -350,7 +350,7 @@ static void test_unimplemented_features_are_rejected(void **state)
     refuse("service: a\nrun: {exec: [x], oci: y}\n", "2:18: run.oci: not available yet");
     refuse(LEAST "check: {ttl: 5s}\n", "3:9: check.ttl: not available yet");
     refuse(LEAST "export: [us, A]\n",
-           "3:14: export: must name clusters as `kith bridges` lists them");
+           "3:14: export: must name clusters as `kith bridge ls` lists them");
     refuse(LEAST "failover: {to: us, when: late}\n", "3:26: failover.when: must be down or busy");
     refuse(LEAST "export: {}\n", "3:9: export.to is missing; write to: [us]");
     refuse(LEAST "export: {to: us, ports: [http]}\n", "3:9: export.ports: there is no port http");

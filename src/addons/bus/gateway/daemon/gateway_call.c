@@ -132,7 +132,7 @@ static void give_up(struct gateway *g, struct call *c)
                   f ? arena_printf(&c->mem,
                                    "no instance serves it now: see `kith why " BYTES_FMT "`",
                                    BYTES_ARG(f->service))
-                    : "no instance serves it: `kith functions` lists the available functions");
+                    : "no instance serves it: `kith bus functions` lists the available functions");
 }
 
 static void on_due(struct gateway *g, void *user)

@@ -168,7 +168,7 @@ static void await_queue(struct gateway *g, void *user)
     else if (status == QUEUE_FOREIGN)
         finish_submit(
             g, s, GATEWAY_NAME_TAKEN,
-            "another queue or stream takes this name: see `kith queue` and `kith stream`");
+            "another queue or stream takes this name: see `kith bus queue` and `kith bus stream`");
     else if (clock_now_us() >= s->deadline_us)
         finish_submit(g, s, GATEWAY_NO_BUS,
                       "its queue is not created yet: see `kith logs kith-gateway`");

@@ -62,7 +62,7 @@ static bool route_step(struct caller *c, const struct call_step *s, struct call_
         return found;
     if (!known->spec.input_type.len && !known->spec.output_type.len)
         return function_check_input(known, s->arguments, why);
-    buf_str(why, "only functions of JSON can be chained: use `kith call`");
+    buf_str(why, "only functions of JSON can be chained: use `kith bus call`");
     return false;
 }
 

@@ -200,7 +200,7 @@ bool caller_is_refused(const struct call_route *route, const struct nats_frame *
         buf_printf(why, "no instance serves it now: see `kith service %s`",
                    (const char *)known->service.data);
     else if (nats_frame_status(f))
-        buf_str(why, "no instance serves it: `kith functions` lists the available functions");
+        buf_str(why, "no instance serves it: `kith bus functions` lists the available functions");
     else if (error.len)
         buf_append(why, error.data, error.len);
     else if (caller_is_stream_ack(f))

@@ -1,8 +1,9 @@
 #ifndef KITH_BUS_CALLER_H
 #define KITH_BUS_CALLER_H
 /*
- * The RPC client of `kith call` and `kith call many`: it connects, sends calls, and detects lost calls. A lost call is
- * sent again only if its function is pure or idempotent. Rules also use the functions that take no `struct caller`.
+ * The RPC client of `kith bus call` and `kith bus call many`: it connects, sends calls, and detects lost calls. A lost
+ * call is sent again only if its function is pure or idempotent. Rules also use the functions that take no `struct
+ * caller`.
  */
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/rpc/async_call.h"

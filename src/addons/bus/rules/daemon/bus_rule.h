@@ -1,7 +1,7 @@
 #ifndef KITH_BUS_RULE_H
 #define KITH_BUS_RULE_H
 /*
- * Stream rules: shared by `kith rule` and the service BUS_RULE_HELPER.
+ * Stream rules: shared by `kith bus rule` and the service BUS_RULE_HELPER.
  *
  * A rule is a key of the KV bucket BUS_RULES, with its file as the value. Its checkpoint is a key of BUS_RULE_STATE.
  * The position up to which its results were published (its mark) is also stored in BUS_RULE_MARKS. The id of a result

@@ -100,7 +100,7 @@ static int load_state(struct bus_link *b, struct rule_job *job, const struct bus
     if (status == KITH_DONE &&
         rule_run_load(job->run, buf_bytes(&state), clock_wall_us() / KITH_MS))
         status = kith_failed(
-            "%s: its saved state cannot be read: run `kith rule rm %s`, and apply it again",
+            "%s: its saved state cannot be read: run `kith bus rule rm %s`, and apply it again",
             job->name, job->name);
     buf_deinit(&state);
     return status;
@@ -171,7 +171,7 @@ static const char *print_positions(const struct rule_job *job, struct arena *mem
     return ret;
 }
 
-/* Adds the counters that `kith rule list` shows. */
+/* Adds the counters that `kith bus rule ls` shows. */
 static const char *print_metrics(const struct rule_job *job, struct arena *mem)
 {
     struct rule_counts c = rule_run_counts(job->run);

@@ -87,8 +87,8 @@ int bus_rule_find_stream(struct bus_link *b, char *ret, size_t size, struct byte
     if (n != 1)
         return n ? kith_failed("several streams store " BYTES_FMT ": use a narrower subject",
                                BYTES_ARG(subject))
-                 : kith_failed("no stream stores " BYTES_FMT ": `kith stream new NAME '" BYTES_FMT
-                               "'` creates one",
+                 : kith_failed("no stream stores " BYTES_FMT
+                               ": `kith bus stream create NAME '" BYTES_FMT "'` creates one",
                                BYTES_ARG(subject), BYTES_ARG(subject));
     snprintf(what, sizeof(what), "STREAM.INFO.%s", ret);
     json_t *info = bus_api_call(b, what, NULL);

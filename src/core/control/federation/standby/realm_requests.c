@@ -37,7 +37,7 @@ static bool find_or_fail(struct turn *t, const struct incoming *in, struct bytes
 {
     if (realm_rows_find(t->state, name, ret, mem))
         return true;
-    turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no realm " BYTES_FMT ": see `kith standby`",
+    turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no realm " BYTES_FMT ": see `kith realm ls`",
               BYTES_ARG(name));
     return false;
 }
@@ -114,7 +114,7 @@ static const char *validate_put(const struct context *c, const struct turn *t,
     if (!bridge_name_ok(request->name))
         return "a realm's name is 1 to 16 lower case letters, digits and inner hyphens";
     if (!bridge_rows_find(t, request->bridge, &bridge, mem) || ulid_is_zero(&bridge.row.cluster))
-        return arena_printf(mem, "there is no bridge " BYTES_FMT ": see `kith bridges`",
+        return arena_printf(mem, "there is no bridge " BYTES_FMT ": see `kith bridge ls`",
                             BYTES_ARG(request->bridge));
     if (!request->standby && !request->services_n && !request->keys_n && !request->queues_n &&
         !request->roles_n)
@@ -128,7 +128,7 @@ static const char *validate_put(const struct context *c, const struct turn *t,
             return arena_printf(
                 mem,
                 "--queues " BYTES_FMT
-                ": write the full name of a queue that was created in this cluster with `kith queue new`",
+                ": write the full name of a queue that was created in this cluster with `kith bus queue create`",
                 BYTES_ARG(request->queues[i]));
     }
     for (uint32_t i = 0; i < request->roles_n; i++) {
@@ -147,7 +147,7 @@ static const char *validate_put(const struct context *c, const struct turn *t,
     if (request->interval_ms && members_feature_level(c->catalog.members) < FEATURE_REPLICAS)
         return "some hosts run a version that cannot copy volumes to another cluster: upgrade them first";
     if (request->arbiter.len && request->standby)
-        return "the other cluster chooses the voting cluster: use --auto with `kith standby new` there";
+        return "the other cluster chooses the voting cluster: use --auto with `kith realm create` there";
     if (request->arbiter.len &&
         (bytes_equal(request->arbiter, request->bridge) ||
          !bridge_rows_find(t, request->arbiter, &bridge, mem) || ulid_is_zero(&bridge.row.cluster)))
@@ -240,7 +240,7 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
     if (!why && exists && realm.row.epoch &&
         (request.standby || !realm_is_active_here(&realm.row) ||
          !bytes_equal(realm.row.bridge, request.bridge)))
-        why = "the realm already exists: remove it first with `kith standby rm`";
+        why = "the realm already exists: remove it first with `kith realm rm`";
     if (why) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
     } else if (request.standby) {
@@ -337,7 +337,7 @@ static void force_takeover(struct context *c, struct turn *t, const struct incom
 
 #define OUTDATED_TEXT                                                                              \
     "the other cluster runs a version that cannot hold stacks and volumes: upgrade it, or use --definitions-only"
-#define FORCE_HINT ". `kith verify` lists what is missing, and --force takes over without it"
+#define FORCE_HINT ". `kith realm verify` lists what is missing, and --force takes over without it"
 
 static void begin_takeover(struct context *c, struct turn *t, const struct incoming *in,
                            struct realm *realm, const struct take_realm *request, struct arena *mem)
@@ -362,7 +362,7 @@ static void begin_takeover(struct context *c, struct turn *t, const struct incom
     else if (realm->row.restricted && !realm->row.active)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   WITHHELD_TEXT
-                  ": see `kith residency` in both clusters. `kith standby rm " BYTES_FMT
+                  ": see `kith cluster residency` in both clusters. `kith realm rm " BYTES_FMT
                   "` keeps the rest here, which you can start manually",
                   BYTES_ARG(realm->name));
     else if (lost && reachable && !realm->row.active)
@@ -389,7 +389,7 @@ static void begin_takeover(struct context *c, struct turn *t, const struct incom
         store_and_reply(c, t, in, realm,
                         arena_printf(mem,
                                      "the realm stops in " BYTES_FMT
-                                     ", then starts here: `kith standby` shows the progress",
+                                     ", then starts here: `kith realm ls` shows the progress",
                                      BYTES_ARG(realm->row.bridge)));
     }
 }

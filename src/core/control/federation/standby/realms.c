@@ -18,7 +18,7 @@
 
 #include <string.h>
 
-#define REMOVED_TEXT "the active cluster has removed the realm: run `kith standby rm` here too"
+#define REMOVED_TEXT "the active cluster has removed the realm: run `kith realm rm` here too"
 #define NAMES_TAKEN_TEXT                                                                           \
     "this cluster already has services, stacks, keys or roles with these names: rename or remove them first"
 

@@ -15,7 +15,7 @@
 #include <stdarg.h>
 
 #define ENABLE_HINT                                                                                \
-    "this realm copies only definitions: see `--every` in `kith standby create --help`"
+    "this realm copies only definitions: see `--every` in `kith realm create --help`"
 
 enum severity { REMOVABLE, FATAL };
 

@@ -91,7 +91,7 @@ struct proposer {                           /* valid and idle when zeroed */
     struct arena mem;
     uint64_t disk_token; /* requests are sent only after this local write is on disk */
     kith_time sent_us, deadline_us, backoff_until_us;
-    uint64_t decisions, failed_requests, recovered_values; /* counters for `kith info` */
+    uint64_t decisions, failed_requests, recovered_values; /* counters for `kith host info` */
 };
 
 void proposer_deinit(struct proposer *p);

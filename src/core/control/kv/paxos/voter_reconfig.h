@@ -8,7 +8,7 @@
  * The proposer tries, in this order, to
  *
  *     remove   a voter that was forgotten or lost its data, since it can never vote again
- *     remove   a voter that resigns (`kith leave`), unless it is the last one. A shutdown is not a resignation
+ *     remove   a voter that resigns (`kith host leave`), unless it is the last one. A shutdown is not a resignation
  *     add      a live host that has no vote, up to VOTERS_MAX. Immediately, if the others would still be a majority
  *              without it or the set has one voter; else after it has been alive for VOTER_DOWN_LIMIT
  *     remove   a voter that has been down for VOTER_DOWN_LIMIT, if the cluster can then lose one more host: two of an
@@ -52,7 +52,7 @@
 #define VOTER_RECONFIG_RETRY (500 * KITH_MS) /* after a change could not be decided */
 /* For each round of a change; short, since requests wait meanwhile. */
 #define VOTER_RECONFIG_TIMEOUT (1 * KITH_SEC)
-/* `kith leave` waits at most this long to be removed */
+/* `kith host leave` waits at most this long to be removed */
 #define VOTER_RESIGN_TIMEOUT (10 * KITH_SEC)
 
 struct context;

@@ -11,7 +11,7 @@
     "If the missing voters still run, or start again where they cannot reach this host, they "     \
     "remain a second majority: locks, jobs and services with `partition: quorum` can then run "    \
     "twice. Acknowledged writes that only the missing voters have are lost. Make sure that they "  \
-    "are off and stay off, then run `kith voters reset --force` on one host"
+    "are off and stay off, then run `kith cluster voters reset --force` on one host"
 
 /* This host first, so that it is included in a cluster of any size. */
 static uint32_t list_alive(const struct context *c, const struct member *self, struct voter *ret)

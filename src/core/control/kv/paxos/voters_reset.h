@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_VOTERS_RESET_H
 #define KITH_CONTROL_VOTERS_RESET_H
 /*
- * `kith voters reset`, the recovery from a lost quorum: this host and the others that it sees alive become the voter
- * set. It is the only change of the set that no majority decides (voter_reconfig.h). It works from any state, also when
- * no voter is left and on a new cluster's first host while it waits for its seeds. It is refused while a majority is
- * alive.
+ * `kith cluster voters reset`, the recovery from a lost quorum: this host and the others that it sees alive become the
+ * voter set. It is the only change of the set that no majority decides (voter_reconfig.h). It works from any state,
+ * also when no voter is left and on a new cluster's first host while it waits for its seeds. It is refused while a
+ * majority is alive.
  */
 #include "core/state/turn.h"
 

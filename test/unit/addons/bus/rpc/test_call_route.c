@@ -54,7 +54,7 @@ static void names_may_contain_an_at_sign(void **state)
     expect_routes(&b, "s.f@2", "s.f@2");
     expect_routes(&b, "mail.ada@example", "mail.ada@example");
     expect_routes(&b, "s.g@>1 <3",
-                  "no service declares it: `kith functions` lists the available functions");
+                  "no service declares it: `kith bus functions` lists the available functions");
     function_book_deinit(&b);
 }
 

@@ -143,7 +143,7 @@ static void test_host_loss_and_recovery_each_notify_once(void **state)
         assert_int_equal(count(w, k), 1);
     assert_int_equal(listed(w, 1, false, &first, &mem), 1);
     assert_int_equal(first.severity, ALERT_SEVERITY_CRITICAL);
-    assert_non_null(strstr(arena_str(&mem, first.advice), "kith forget d"));
+    assert_non_null(strstr(arena_str(&mem, first.advice), "kith host rm d"));
     world_restart(w, 3);
     until(w, said(w, "over host-gone d@"), 60 * KITH_SEC);
     assert_int_equal(count(w, 0), 0);

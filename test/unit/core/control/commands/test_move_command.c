@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-/* `kith move` of a stateless slot: a new instance starts on the target, and the old one stops. */
+/* `kith instance move` of a stateless slot: a new instance starts on the target, and the old one stops. */
 
 #define HOSTS 4
 

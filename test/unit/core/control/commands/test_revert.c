@@ -1,4 +1,4 @@
-/* `kith undo COMMAND`. */
+/* `kith change undo COMMAND`. */
 #include "core/control/commands/revert.h"
 
 #include "command_helpers.h"

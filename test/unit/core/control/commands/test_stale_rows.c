@@ -88,7 +88,7 @@ static void only_unreferenced_rows_are_collected(void **state)
     assert_int_equal(world_running(w, "db"), 1);
     world_isolate(w, 0);
     assert_refused(w, CHANGE(COLLECT, "", .cascade = false), "a majority of the voters");
-    assert_true(stale(w, "kith forget b") >= 1);
+    assert_true(stale(w, "kith host rm b") >= 1);
     world_free(w);
 }
 
@@ -208,7 +208,7 @@ static void purge_removes_data_when_their_instance_has_ended(void **state)
             assert_int_equal(sim_data_dirs_count(w->data_dirs, host), 1);
         world_pass(w, 5 * KITH_SEC);
         if (way == 3) { /* later */
-            assert_int_equal(stale(w, "kith rm --purge db"), 1);
+            assert_int_equal(stale(w, "kith service rm --purge db"), 1);
             (void)change(w, CHANGE(RM, "db", .purge = true));
         }
         assert_int_equal(sim_data_dirs_count(w->data_dirs, host), 0);

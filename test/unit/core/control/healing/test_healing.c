@@ -24,7 +24,7 @@ static void live(struct world *w, unsigned seconds)
     }
 }
 
-/* Sends the request of `kith heal on` or `off`. */
+/* Sends the request of `kith cluster heal on` or `off`. */
 static void switch_it(struct world *w, bool on)
 {
     struct put_heal_flows request = {.toggle_only = true, .flows = {.enabled = on}};

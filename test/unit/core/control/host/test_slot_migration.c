@@ -328,7 +328,7 @@ static void test_no_move_to_a_drained_host(void **state)
 
     ask(w, 0, (struct change){.kind = COMMAND_KIND_DRAIN, .node = bytes_str(w->nodes[to].name)});
     move(w, 0, to);
-    assert_true(world_refused(w, "is drained: run `kith undrain"));
+    assert_true(world_refused(w, "is drained: run `kith host undrain"));
     world_run(w, 20 * KITH_SEC);
     assert_null(strstr(buf_cstr(&w->log), "signal 15 db"));
     world_free(w);

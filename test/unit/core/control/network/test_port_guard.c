@@ -1,4 +1,4 @@
-/* Whom `kith firewall` admits, and what it reports about hosts of an older release. */
+/* Whom `kith cluster firewall` admits, and what it reports about hosts of an older release. */
 #include "core/control/network/port_guard.h"
 
 #include "test.h"

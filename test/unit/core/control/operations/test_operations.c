@@ -365,7 +365,7 @@ static void a_late_restore_discards_no_newer_writes(void **state)
     assert_has(&s, get_info(&s)->problem, "paused without a majority");
     cluster_heal(s.w);
     assert_has(&s, await_end(&s)->error, "interrupted for too long");
-    assert_has(&s, get_info(&s)->remedy, "kith operations cancel");
+    assert_has(&s, get_info(&s)->remedy, "kith cluster operations cancel");
     assert_int_equal(backup_model_count_restores(s.w), 1);
     inject_fault(&s, FAULT_CANCEL);
     assert_int_equal(get_info(&s)->problem.len, 0);

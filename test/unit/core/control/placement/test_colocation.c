@@ -245,7 +245,7 @@ static void test_new_rule_moves_stateless_instances(void **state)
     size_t at = world_log_end(w);
 
     apply(w, db);
-    why(w, "db", "it stays until `kith move` moves it");
+    why(w, "db", "it stays until `kith instance move` moves it");
     why(w, "batch", "has db, whose place.not_with names this service; it moves as soon as");
     world_join(w);
     world_until(w, world_running_on(w, 1, "batch") == 2 && world_running(w, "batch") == 2,

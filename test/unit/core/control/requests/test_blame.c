@@ -1,4 +1,4 @@
-/* A chain of changes by people, scaling, rollback and placement: `kith blame` names the cause of each. */
+/* A chain of changes by people, scaling, rollback and placement: `kith service blame` names the cause of each. */
 #include "core/control/requests/blame.h"
 
 #include "commands/command_helpers.h"

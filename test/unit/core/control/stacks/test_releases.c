@@ -564,7 +564,7 @@ static void a_rollback_that_would_change_nothing_says_so(void **state)
     next.snapshots++;
     shop_release(w, next);
     ROLL_BACK(w, );
-    assert_true(world_refused(w, "use `kith rollback shop-db "));
+    assert_true(world_refused(w, "use `kith service rollback shop-db "));
     next.cache = 1;
     shop_release(w, next);
     ROLL_BACK(w, .release = bytes_str("1"));

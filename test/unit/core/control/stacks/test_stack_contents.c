@@ -254,7 +254,7 @@ static void test_a_rollback_or_undo_without_the_image_changes_nothing(void **sta
     struct ulid second = deploy(w, 2, "good");
 
     (void)report_inventory(w, 2, 2, /* disk_pressure= */ false);
-    assert_refused(w, CHANGE(ROLLBACK, "shop-web", .cascade = false), "with `kith push`");
+    assert_refused(w, CHANGE(ROLLBACK, "shop-web", .cascade = false), "with `kith images push`");
     assert_refused(w, CHANGE(UNDO, "", .command = second), "needs the image app:c001@");
     struct ulid last = version_of(w, "shop-web");
 

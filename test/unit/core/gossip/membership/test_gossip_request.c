@@ -252,7 +252,7 @@ static void invalid_request_gets_an_explanatory_error(void **unused)
     cluster_free(c);
 }
 
-/* What `kith rtt FROM TO` of node i says; 0: there is an answer. */
+/* What `kith host rtt FROM TO` of node i says; 0: there is an answer. */
 static enum fail_code rtts_asked(struct cluster *c, size_t i, const char *from, const char *to,
                                  struct rtts *ret, struct arena *mem)
 {

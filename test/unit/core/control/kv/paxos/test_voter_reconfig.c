@@ -417,7 +417,7 @@ static void the_override_works_without_any_voter(void **state)
         world_forget(w, n, 3);
     world_pass(w, KITH_SEC);
     assert_false(decides(w, 3, "a"));
-    assert_true(world_refused(w, "0 of 3 voters") && world_refused(w, "kith voters reset"));
+    assert_true(world_refused(w, "0 of 3 voters") && world_refused(w, "kith cluster voters reset"));
     assert_true(reset(w, 3, /* force= */ true));
     world_until(w, all_have(w, 2), KITH_SEC);
     assert_true(decides(w, 4, "a"));
