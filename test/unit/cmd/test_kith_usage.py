@@ -12,6 +12,11 @@ KITH = sys.argv[1]
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 INTERNAL = {"earn serve", "functions serve", "gateway serve", "messages bridge", "messages pass", "messages watch", "queue serve",
             "remote", "rule do", "rule serve"}
+FIRST_WORDS_MAX = 65
+# These strings contain a former name, but are data: the contexts of derived keys, a stored mark, and a command for older hosts.
+NOT_TEXT = {("src/api/http/session.c", "session"), ("src/core/auth/bus_keys.c", "messages"),
+            ("src/core/control/requests/firewall_requests.c", "firewall"), ("src/addons/bus/server/bus_grow_restore.c", "messages grow"),
+            ("src/client/remote/remote_firewall.c", "firewall open")}
 FAILURES = []
 
 
@@ -35,7 +40,17 @@ def mistakes():
     for args, words in (
             ([], "kith --help"),
             (["membes"], "did you mean 'members'?"),
-            (["cluster"], "needs one of these subcommands: init"),
+            (["cluster"], "needs one of these subcommands: backup, eviction, firewall, heal, init,"),
+            (["auth", "role"], "'auth role' needs one of these subcommands: apply, ls, rm, show"),
+            (["voters"], "'voters' needs one of these subcommands: reset"),
+            (["auth", "role", "aply", "f"], "did you mean 'auth role apply'?"),
+            (["hots", "drain", "a"], "did you mean 'host drain'?"),
+            (["drian", "a"], "did you mean 'host drain'?"),
+            (["service", "rolback", "web"], "did you mean 'service rollback'?"),
+            (["cluster", "eviction", "of"], "did you mean 'cluster eviction off'?"),
+            (["service", "rollback", "--wait"], "kith service rollback needs SERVICE"),
+            (["rollback"], "kith rollback needs SERVICE"),
+            (["cluster", "restore"], "kith cluster restore needs FILE"),
             (["volume", "promot", "x"], "did you mean 'volume promote'?"),
             (["backup", "run", "db"], "did you mean 'backups run'?"),
             (["kv", "pt", "a", "b"], "did you mean 'kv put'?"),
@@ -62,7 +77,7 @@ def mistakes():
 
 
 def listed(text):
-    return re.findall(r"^  ([a-z-]+(?: [a-z][a-z-]*)?)  ", text.partition("Global flags:")[0].partition("More commands:")[0], re.M)
+    return re.findall(r"^  ([a-z-]+(?: [a-z][a-z-]*){0,2})  ", text.partition("Global flags:")[0].partition("More commands:")[0], re.M)
 
 
 def help_texts():
@@ -72,10 +87,17 @@ def help_texts():
     expect("--version", 0, "kith ", kith("--version"))
     if not text.isascii() or len(text.splitlines()) > 45 or max(map(len, text.splitlines())) > 100 or len(listed(text)) < 20:
         FAILURES.append(f"--help does not fit on a screen, or lacks the everyday commands:\n{text}")
-    for half in ("rule", "cluster", "key", "host"):
-        expect(f"{half} -h", 0, f"kith {half} ...", kith(half, "-h"))
+    if not {"release rollback", "releases", "env set", "certs"} <= set(listed(text)) or "service rollback" in listed(text):
+        FAILURES.append(f"--help does not have the commands for a Compose file:\n{text}")
+    for half in ("rule", "cluster", "key", "host", "auth role"):
+        expect(f"{half} -h", 0, f"kith {half} ...", kith(*half.split(), "-h"))
     everything = listed(kith("help", "all")[1])
-    groups = text.partition("with one of\n")[2].partition("\n\n")[0].split()
+    if len({name.split()[0] for name in everything}) > FIRST_WORDS_MAX:
+        FAILURES.append(f"the help has more than {FIRST_WORDS_MAX} first words: put the new command under a noun")
+    for noun in {name.rpartition(" ")[0] for name in everything} - {""}:
+        if missing := {name for name in everything if name.startswith(noun + " ")} - set(listed(kith(*noun.split(), "-h")[1])):
+            FAILURES.append(f"kith {noun} -h lacks {missing}")
+    groups = text.partition(" one of\n")[2].partition("\n\n")[0].split()
     if [name for group in groups for name in listed(kith("help", group)[1])] != everything or len(set(everything)) != len(everything):
         FAILURES.append("the groups do not have each command once")
     pages = {name: kith(*name.split(), "-h") for name in everything}
@@ -86,8 +108,9 @@ def help_texts():
     names = set(everything) | {name for page in pages.values() for name in aliases_in(page[1])}
     tables = "".join(path.read_text() for path in (ROOT / "src/cmd/kith").glob("verbs*.c"))
     hidden = set(re.findall(r'^    \{"([a-z -]+)", "', tables, re.M)) - names
-    if hidden != INTERNAL:
-        FAILURES.append(f"wrongly hidden or listed: {hidden ^ INTERNAL}")
+    unlisted = {name for name in hidden if kith(*name.split(), "-h") not in pages.values()}
+    if unlisted != INTERNAL:
+        FAILURES.append(f"wrongly hidden or listed: {unlisted ^ INTERNAL}")
     for name in INTERNAL:
         expect(f"{name} -h", 0, f"kith {name}", kith(*name.split(), "-h"))
     return pages
@@ -102,16 +125,81 @@ def aliases(pages):
     for page in pages.values():
         for alias in aliases_in(page[1]):
             expect(f"{alias} -h", 0, page[1], kith(*alias.split(), "-h"))
+    for name, page in pages.items():
+        if name.startswith("service ") and page[1].startswith((f"kith {name} [", f"kith {name}:")):
+            FAILURES.append(f"kith {name} needs no argument, so it cannot be told from a service of that name")
     for words in (["service", "show"], ["service", "rm"], ["service", "show", "web"], ["secret", "ls"], ["host", "rm", "a"]):
         status, _, err = kith("-o", "json", *words)
         expect(" ".join(words), 1, '"code":"unreachable"', (status, err, ""))
+
+
+def released_names():
+    """Returns each with the name under which help shows its command now."""
+    header, *lines = (ROOT / "test/compat/commands").read_text().splitlines()
+    if (ROOT / "test/compat/released").read_text().split()[-1] not in header:
+        FAILURES.append("add the new command names of the last release to test/compat/commands")
+    return {line.split(" = ")[0]: line.split(" = ")[-1] for line in lines}
+
+
+def released_names_work(pages):
+    """Each has the help of its command, and takes the arguments of that command's example."""
+    for old, new in released_names().items():
+        if new in INTERNAL:
+            continue
+        if kith(*old.split(), "-h") != pages.get(new) or kith("help", *old.split()) != pages.get(new):
+            FAILURES.append(f"kith {old} is no longer kith {new}")
+        elif old != new and new != "metrics plot":
+            parses(old, pages[new][1].partition("Example:\n")[2].partition("\n")[0].partition("kith ")[2].replace(new, old, 1))
+
+
+def texts():
+    """Yields each path and its text, in one line. Release notes and the list of former names may have those."""
+    for top in ("README.md", "CONTRIBUTING.md", "SECURITY.md", "docs", "src", "include", "proto", "deploy"):
+        for path in sorted((ROOT / top).rglob("*")) or [ROOT / top]:
+            text = path.read_text(errors="replace") if path.is_file() else ""
+            text = re.split(r"\n## (?:\d+\.\d+\.\d+|Former command names)", text)[0]
+            yield str(path.relative_to(ROOT)), re.sub(r'(?:\\n| )"\n\s*"|\n +\* |\s+', " ", text)
+
+
+def hidden_names(pages):
+    """No text uses one, and the manual says what has replaced each."""
+    shown = set(pages) | {alias for page in pages.values() for alias in aliases_in(page[1])} | INTERNAL
+    hidden = {old: new for old, new in released_names().items() if old not in shown}
+    names = "|".join(sorted(shown | set(hidden), key=len, reverse=True))
+    pattern = re.compile(rf"(`|(?<![\w/.-]))kith(?: (?:-[ao]|--context) \S+)* ({names})(?![\w-])")
+    for path, text in texts():
+        for quote, name in set(pattern.findall(text)):
+            if name in hidden and (quote or (path, name) not in NOT_TEXT):
+                FAILURES.append(f"{path}: write `kith {hidden[name]}` instead of `kith {name}`")
+    table = (ROOT / "docs/reference/compatibility.md").read_text().partition("## Former command names")[2]
+    rows = dict(re.findall(r"^\| `([a-z -]+)` \| `([a-z -]+)`", table, re.M))
+    for old, new in hidden.items():
+        noun, _, rest = old.partition(" ")
+        if rows.get(old) != new and f"{rows.get(noun)} {rest}" != new:
+            FAILURES.append(f"docs/reference/compatibility.md does not say that {old} is now {new}")
+
+
+def completions(line):
+    script = kith("completion", "bash")[1] + f"""kith() {{ printf 'NAME\\n%s-1\\n' "$1"; }}
+        COMP_WORDS=({shlex.join(["kith", *line.split(" ")])}); COMP_CWORD={line.count(" ") + 1}; _kith; echo "${{COMPREPLY[@]}}" """
+    return set(subprocess.run(["bash"], input=script, stdout=subprocess.PIPE, text=True, timeout=60, check=True).stdout.split())
+
+
+def completion(pages):
+    """It offers the names of the help, one word at a time. After a former name it still completes the rest."""
+    for line, wanted in (("", {name.split()[0] for name in pages}), ("cluster fi", {"firewall"}), ("token ", {"create", "ls", "revoke", "rm"}),
+                         ("cluster firewall o", {"on", "off", "open"}), ("firewall o", {"on", "off", "open"}),
+                         ("host drain ", {"members-1"}), ("drain ", {"members-1"}), ("logs web ", {"services-1"}),
+                         ("service rollback --with", {"--with-data"}), ("rollback --with", {"--with-data"})):
+        if (got := completions(line)) != wanted:
+            FAILURES.append(f"the completion of {line!r} is wrong in {got ^ wanted}")
 
 
 def parses(what, line):
     """Nothing runs: the last -o counts, and csv is refused right after the flags and arguments have been checked."""
     words = shlex.split(re.split(r" (?:[<>|#]|&&|2>)|;", line)[0])
     at = words.index("--") if "--" in words else len(words)
-    if words[:1] == ["report"]:  # It accepts csv, and goes on to look for the daemon.
+    if "report" in words[:2] and words[0] in ("metrics", "report"):  # It accepts csv, and goes on to look for the daemon.
         expect(what, 1, "/nonexistent/kithd.sock", kith(*words, "-o", "csv"))
         return
     expect(what, 2, "-o csv is for", kith(*words[:at], "-o", "csv", *words[at:]))
@@ -121,7 +209,7 @@ def examples(pages):
     """Every example has flags and arguments that its command takes."""
     for name, page in pages.items():
         line = page[1].partition("Example:\n")[2].partition("\n")[0]
-        if not name.startswith(("plot", "earn")):
+        if not name.startswith(("metrics plot", "earn")):
             parses(line, line.partition("kith ")[2])
 
 
@@ -258,6 +346,9 @@ def main():
         mistakes()
         pages = help_texts()
         aliases(pages)
+        released_names_work(pages)
+        hidden_names(pages)
+        completion(pages)
         examples(pages)
         commands_of_the_manual()
         commands_in_prose()
