@@ -2848,7 +2848,7 @@ paths:
       operationId: placementAdvice
       tags: [services]
       summary: List the moves that would reduce the traffic between hosts.
-      description: The resource requests that `kith advise` recommends are computed from GET /services and GET /history.
+      description: The resource requests that `kith metrics advise` recommends are computed from GET /services and GET /history.
       responses:
         '200':
           description: Success.
@@ -6273,7 +6273,7 @@ components:
           description: The host gets no instance that can run elsewhere.
         missing:
           type: boolean
-          description: The host has shut down without `kith leave`, and is expected back.
+          description: The host has shut down without `kith host leave`, and is expected back.
         reboot_required:
           type: boolean
           description: An installed update takes effect only after a reboot.

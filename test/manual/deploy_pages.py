@@ -166,7 +166,7 @@ def images(page, lab):
             " && buildah push app:1.4 docker-archive:app.tar:app:1.4 && echo secret > token.txt")
     page.run("kith images ", shows="shop-web")
     page.run("kith images login ghcr.io USER shop", stdin="secret")
-    page.await_output("kith secret list", "shop-registry-ghcr-io")
+    page.await_output("kith secret ls", "shop-registry-ghcr-io")
 
 
 @scenario("docs/guides/deploy/ingress.md")
@@ -189,8 +189,8 @@ def rolling_updates(page, lab):
     lab.provide_images("example/web:1", "example/api:2")
     deploy(page, "shop", page.block("services:"))
     page.do("sed -i s/web:1/api:2/ compose.yaml")
-    page.run("kith rollout", shows="example/api:2")
-    page.run("kith rollback")
+    page.run("kith service rollout", shows="example/api:2")
+    page.run("kith service rollback")
     expect("the image", page.do("kith exec web/1 -- cat /srv/index.html"), "example/web:1")
 
 
@@ -245,7 +245,7 @@ def variables(page, lab):
     page.do("cd")
     page.run("kith env ls", shows="GREETING")
     page.run("kith redeploy", shows="unchanged")
-    page.run("kith auto-update off", shows="are off")
+    page.run("kith release auto-update off", shows="are off")
 
 
 @scenario("docs/guides/deploy/volumes.md")
@@ -279,7 +279,7 @@ def rehearsals(page, lab):
     for line in command.output:
         expect_in("the report", without_varying(line), printed)
     expect_rows(page, "shop-db", "a@example.com")
-    page.inline("kith operations", shows="rehearsal")
+    page.inline("kith cluster operations", shows="rehearsal")
 
 
 @scenario("docs/guides/deploy/import-docker.md", servers=1, setup=False)

@@ -49,8 +49,8 @@ def prometheus(page, lab):
 def opentelemetry(page, _lab):
     """The lab has no receiver. test/cluster/observability/long_otlp.py has one."""
     page.replacements["10.0.0.9"] = "10.0.0.2"
-    page.run("kith telemetry set --endpoint")
+    page.run("kith cluster telemetry set --endpoint")
     page.do("echo Bearer 8f14e45fceea > token.txt")
-    page.run("kith telemetry set --secret")
-    page.run("kith telemetry", shows="no response from the receiver", retry_s=30)
-    page.run("kith telemetry off", shows="telemetry is off")
+    page.run("kith cluster telemetry set --secret")
+    page.run("kith cluster telemetry", shows="no response from the receiver", retry_s=30)
+    page.run("kith cluster telemetry off", shows="telemetry is off")

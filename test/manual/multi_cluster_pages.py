@@ -18,7 +18,7 @@ def create_clusters(page, lab, *names, bus=False):
 
 
 def connect(page, first, second, flags=""):
-    page.prompts[first].do("kith bridge new %s %s > bridge.token" % (second, flags))
+    page.prompts[first].do("kith bridge create %s %s > bridge.token" % (second, flags))
     page.prompts[second].do("kith bridge join bridge.token")
 
 
@@ -31,15 +31,15 @@ def apply(terminal, text):
 def peering(page, lab):
     eu, us = create_clusters(page, lab, "eu", "us", bus=True)
     apply(eu, PROCESS % "api")
-    page.run("kith endpoints api@eu", shows="10.0.0.1", retry_s=30)
+    page.run("kith service endpoints api@eu", shows="10.0.0.1", retry_s=30)
     page.inline("kith bridge eu", on=us)
     page.until("kith bridge export us --export api --streams")
-    page.await_output("kith queue create mail && kith stream create ORDERS 'orders.>' && kith send orders.new first", "")
-    page.run("kith send", retry_s=120)
-    page.await_output("kith receive mail", "hello")
+    page.await_output("kith bus queue create mail && kith bus stream create ORDERS 'orders.>' && kith bus send orders.new first", "")
+    page.run("kith bus send", retry_s=120)
+    page.await_output("kith bus receive mail", "hello")
     page.terminal = us
-    page.await_output("kith stream ORDERS@eu", "")
-    page.start("kith receive").await_output("first").stop()
+    page.await_output("kith bus stream ORDERS@eu", "")
+    page.start("kith bus receive").await_output("first").stop()
     page.until(None)
     page.inline("kith bridge rm eu", on=us)
 
@@ -53,29 +53,29 @@ def failover(page, lab):
 
     def await_active(terminal, other):
         page.terminal = terminal
-        page.await_output("kith endpoints shop-web", "10.0.0.")
-        page.await_output("kith verify shop", "")
+        page.await_output("kith service endpoints shop-web", "10.0.0.")
+        page.await_output("kith realm verify shop", "")
         for cluster, status in ((terminal, 0), (other, 1)):
             page.execute(Command("pgrep -f '[h]ttp.server'"), on=lab.terminal("a" if cluster is eu else "b"), status=status, retry_s=60)
 
-    page.run("kith verify", retry_s=60)
-    page.run("kith takeover shop --drill")
+    page.run("kith realm verify", retry_s=60)
+    page.run("kith realm takeover shop --drill")
     page.terminal = us
     page.await_output("kith services", "drill-shop-web")
-    page.do("kith takeover shop --drill 1s")
+    page.do("kith realm takeover shop --drill 1s")
     for is_lost in (False, True):
         if is_lost:
             lab.network.silence(1)
-        page.run("kith takeover shop", retry_s=60 * is_lost)
+        page.run("kith realm takeover shop", retry_s=60 * is_lost)
         if is_lost:
             lab.network.heal(1)
         await_active(us, eu)
-        page.inline("kith takeover shop", on=eu)
+        page.inline("kith realm takeover shop", on=eu)
         await_active(eu, us)
-    page.await_output("kith queue create orders", "")
+    page.await_output("kith bus queue create orders", "")
     page.until(None)
     for terminal in (eu, us):
-        page.inline("kith standby rm shop", on=terminal)
+        page.inline("kith realm rm shop", on=terminal)
 
 
 @scenario("docs/guides/multi-cluster/data-residency.md", servers=2, setup=False)
@@ -84,13 +84,13 @@ def data_residency(page, lab):
     us.do("kith cluster place US")
     eu.do("kith audit on")
     page.save("residency.yml", "residency: customers")
-    page.run("kith residency")
+    page.run("kith cluster residency")
     for name in ("api", "crm"):
         apply(eu, PROCESS % name)
     connect(page, "eu", "us", "--export api")
     eu.do("kith bridge export us --export api --export crm --topics 'orders.#'")
     page.run("kith bridge us", shows="customers", retry_s=30)
-    subscriber = us.start("kith subscribe 'orders.*@eu'")
-    eu.start("for n in $(seq 30); do kith publish orders.new hello; sleep 1; done")
+    subscriber = us.start("kith topic subscribe 'orders.*@eu'")
+    eu.start("for n in $(seq 30); do kith topic publish orders.new hello; sleep 1; done")
     subscriber.await_output("hello").stop()
     page.run("kith audit residency", varying=("COUNT", "BYTES", "LAST"), retry_s=150)

@@ -40,19 +40,19 @@ def logs(page, _lab):
     page.run("kith logs web ", shows="started", retry_s=30)
     page.start("kith logs web -f").await_output("started").stop()
     page.run("kith logs web -o json", shows='"stream":"stdout"')
-    page.run("kith telemetry set --logs journald")
+    page.run("kith cluster telemetry set --logs journald")
     page.apply(page.block("logs: {size").replace("service: web", "service: late"))
-    page.await_output("kith telemetry", " ok ")
+    page.await_output("kith cluster telemetry", " ok ")
 
 
 @scenario("docs/guides/operate/auto-remediation.md")
 def auto_remediation(page, _lab):
-    page.run("kith heal --all")
+    page.run("kith cluster heal --all")
     page.save("flows.yaml", "flows:")
     page.replacements["FILE"] = "flows.yaml"
-    for text in ("kith heal validate FILE", "kith heal flows FILE"):
+    for text in ("kith cluster heal validate FILE", "kith cluster heal flows FILE"):
         page.inline(text)
-    page.inline("kith heal flows --file", shows="budget: 5")
+    page.inline("kith cluster heal flows --file", shows="budget: 5")
 
 
 @scenario("docs/guides/operate/backup-restore.md")
@@ -122,9 +122,9 @@ def drain_a_host(page, lab):
     write_rows(page, "shop-db", "kept")
     for _ in range(2):
         page.do("kith volume move shop_rows b --wait")
-        page.run("kith drain")
+        page.run("kith host drain")
         expect("instances on b", [i for i in page.query("instances") if i["node_name"] == "b"], [])
-        page.until("kith drain" if page.pending[1:] else None)
+        page.until("kith host drain" if page.pending[1:] else None)
     page.inline("apt purge kith", on=lab.terminal("b"), stdin="y\n")
     page.inline("kith status", retry_s=60)
     expect_rows(page, "shop-db", "kept")
@@ -132,20 +132,20 @@ def drain_a_host(page, lab):
 
 @scenario("docs/guides/operate/hosts.md")
 def hosts(page, lab):
-    page.run("kith firewall on")
-    page.inline("kith firewall", shows="198.51.100.0/24")
+    page.run("kith cluster firewall on")
+    page.inline("kith cluster firewall", shows="198.51.100.0/24")
     page.inline("kith status", retry_s=60)
-    page.inline("kith firewall off")
+    page.inline("kith cluster firewall off")
 
 
 @scenario("docs/guides/operate/reboots.md")
 def reboots(page, lab):
     page.apply(PROCESS % "web")
-    page.run("kith reboot --all --dry-run", shows="the order is")
-    page.delegate("kith reboot --all", "test/cluster/data/long_reboots.py")
+    page.run("kith host reboot --all --dry-run", shows="the order is")
+    page.delegate("kith host reboot --all", "test/cluster/data/long_reboots.py")
     page.run("sudo apt install", on=lab.terminal("a", "admin"), stdin="y\n")
-    page.run("kith reboot window", shows="the window")
-    page.inline("kith reboot window off")
+    page.run("kith host reboot window", shows="the window")
+    page.inline("kith host reboot window off")
 
 
 @scenario("docs/guides/operate/forecasting.md")
@@ -153,7 +153,7 @@ def forecasting(page, lab):
     on_first_host(page, lab)
     page.apply(PROCESS % "web" + "ingress: shop.example\n")
     page.terminal.start("for n in $(seq 300); do curl -s shop.example; sleep 0.5; done")
-    page.run("kith forecast web", retry_s=180)
+    page.run("kith metrics forecast web", retry_s=180)
     page.run("curl", shows='"forecast"')
     page.save("rules.yml", "odd-load")
     page.do("kith alerts rules rules.yml")
@@ -164,13 +164,13 @@ def monitoring(page, lab):
     lab.provide_nats(lab.host("a"))
     lab.host("a").do("echo 'messages: on' >> /etc/kith/kithd.yaml && systemctl restart kithd")
     on_first_host(page, lab)
-    page.await_output("kith queue create mail", "")
+    page.await_output("kith bus queue create mail", "")
     page.apply(PROCESS % "web" + "count: 3\nplace: {apart: true}\n" + page.block("sla:"))
     page.replacements["01M8..."] = next(i["id"] for i in page.query("instances web") if i["node_name"] == "a")
-    for start in ("kith top", "kith plot web", "kith plot h1", "kith plot queue"):
+    for start in ("kith top", "kith metrics plot web", "kith metrics plot h1", "kith metrics plot queue"):
         page.run(start, retry_s=90)
     page.run("curl")
-    page.inline("kith report", shows="web", retry_s=60)
+    page.inline("kith metrics report", shows="web", retry_s=60)
     shown = json.loads(page.block('"from_ms"'))
     found = json.loads(page.do("curl -s 'http://127.0.0.1:5486%s'" % page.block("GET /api").split()[1]))
     expect("fields that the response lacks", (set(shown) - set(found), set(shown["series"][0]) - set(found["series"][0])), (set(), set()))
@@ -204,7 +204,7 @@ def snapshots(page, lab):
     page.do("sed -i 's/^    x-kith/    environment: {NEW: version}\\n&/' compose.yaml && kith deploy")
     write_rows(page, "production-db", "after")
     page.inline("kith volume snapshot NAME")
-    page.inline("kith rollback SERVICE [VERSION] --with-data")
+    page.inline("kith service rollback SERVICE [VERSION] --with-data")
     expect_rows(page, "production-db", "before")
     page.inline("kith volume snapshots NAME", shows="update")
 
@@ -235,15 +235,15 @@ def undo_changes(page, _lab):
         page.apply(PROCESS % name)
     page.do("kith scale web 2 --wait")
     page.replacements["ID"] = page.query("commands")[0]["id"]
-    page.run("kith undo")
+    page.run("kith change undo")
     expect("the count", [s["count"] for s in page.query("services") if s["name"] == "web"], [1])
     for name in ("db", "api"):
         page.terminal.write(name + ".yaml", PROCESS % name)
     page.save("release.yaml", "batch: release-7")
-    page.inline("kith batch release.yaml --wait")
-    page.run("kith rename")
-    for text in ("kith blame service web", "kith refs store", "kith registry", "kith registry stale", "kith registry migrate",
-                 "kith registry collect", "kith restart web --depends ID --deadline 10m"):
+    page.inline("kith change batch release.yaml --wait")
+    page.run("kith service rename")
+    for text in ("kith service blame web", "kith debug refs store", "kith cluster state", "kith cluster state stale", "kith cluster state migrate",
+                 "kith cluster state collect", "kith restart web --depends ID --deadline 10m"):
         page.inline(text)
 
 

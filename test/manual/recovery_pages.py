@@ -24,7 +24,7 @@ def replace_a_host(page: Page, lab: ManualLab) -> None:
     page.do("cd")
     page.apply("service: db\nrun: {image: postgres:16}\nvolumes: [{data: /var/lib/postgresql/data}]\nbackup: /mnt/backups\nmin_up: 1s\n")
     page.await_output("kith volume move copied_rows b --wait", "manual")
-    page.do("kith volume move shop_rows b --wait && kith move db/0 b --wait")
+    page.do("kith volume move shop_rows b --wait && kith instance move db/0 b --wait")
     for service in ("copied-db", "shop-db", "db"):
         write_rows(page, service, "saved")
     page.do("kith backups run shop-db && kith backups run db && sleep 5")
@@ -32,7 +32,7 @@ def replace_a_host(page: Page, lab: ManualLab) -> None:
     page.run("kith status", status=1, shows="b is dead")
     page.run("kith volumes", shows="unavailable")
     for _ in range(2):
-        page.run("kith voters reset", status=1, shows="majority")  # the page says to skip this step
+        page.run("kith cluster voters reset", status=1, shows="majority")  # the page says to skip this step
     page.replacements["shop_rows --wait"] = "copied_rows --wait"
     page.run("kith status", retry_s=60)
     for service in ("copied-db", "shop-db", "db"):
@@ -61,11 +61,11 @@ def cluster_state_backup(page: Page, lab: ManualLab) -> None:
     lab.install()
     page.do("kith setup root@d root@e root@f")
     page.apply(PROCESS % "web")
-    page.run("sudo kith backup", on=lab.terminal("d"))
+    page.run("sudo kith cluster backup", on=lab.terminal("d"))
     page.do("scp d:kith.backup .")
     for name in "def":
         lab.host(name).power_off()
-    page.run("kith setup --restore")
+    page.run("kith cluster restore")
     page.await_output("kith services", "web")
     page.inline("kith status", retry_s=120)
 
@@ -97,5 +97,5 @@ def retained_data(page: Page, lab: ManualLab) -> None:
     expect_rows(page, "shop-db", "saved")
     page.await_output("kith volume retained", "shop_rows")
     [page.replacements["ID"]] = [data["id"] for data in page.query("volume retained")]
-    page.run("kith volume restore")
+    page.run("kith volume revert")
     expect_rows(page, "shop-db", "replaced")

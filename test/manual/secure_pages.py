@@ -24,7 +24,7 @@ def audit_log(page, lab):
     page.terminal = lab.terminal("a")
     page.run("kith audit on")
     page.apply(PROCESS % "shop")
-    page.do("kith role apply /dev/stdin && kith token create ci --role shop --out ci.token && kith kv put shop/colour blue", ROLE)
+    page.do("kith auth role apply /dev/stdin && kith token create ci --role shop --out ci.token && kith kv put shop/colour blue", ROLE)
     page.do("KITH_TOKEN=$(cat ci.token) kith scale shop 3")
     page.run("kith audit --who", shows="scale", retry_s=10)
     page.run("kith audit --object", shows="shop/colour")
@@ -66,7 +66,7 @@ def ci_token(page, lab):
                      " > /etc/ssh/sshd_config.d/ci.conf && systemctl restart ssh", key)
     page.run("kith -a 127.0.0.1")
     page.do("ssh ci@a.example.com true", status=1)
-    page.run("kith token list", on=lab.me, shows="ci")
+    page.run("kith token ls", on=lab.me, shows="ci")
     page.run("kith token revoke", on=lab.me)
     page.execute(Command("kith -o json -a a.example.com deploy -p shop"), status=1, shows='"not_allowed"')
 
@@ -75,14 +75,14 @@ def ci_token(page, lab):
 def lost_laptop(page, lab):
     page.apply(PROCESS % "web")
     before = {instance["pid"] for instance in page.query("instances web")}
-    page.do("kith join-token create --kind operator --out ada.token && kith --dir ada key create ada.token --name ada")
-    page.do("kith --dir ada -a a whoami && USER=ada kith token create over-ssh --role admin")
-    page.run("kith key ls", shows="ada", retry_s=30)
-    page.run("kith key revoke", shows="over-ssh")
+    page.do("kith cluster join-token --kind operator --out ada.token && kith --dir ada auth key create ada.token --name ada")
+    page.do("kith --dir ada -a a auth whoami && USER=ada kith token create over-ssh --role admin")
+    page.run("kith auth key ls", shows="ada", retry_s=30)
+    page.run("kith auth key revoke", shows="over-ssh")
     page.do("mv .config/kith lost")
     page.run("kith setup")
-    page.await_output("kith -a d --key .config/kith/contexts/recovered/operator.key whoami", "grant on *")
-    page.do("kith -a a --key lost/contexts/*/operator.key whoami", status=1)
+    page.await_output("kith -a d --key .config/kith/contexts/recovered/operator.key auth whoami", "grant on *")
+    page.do("kith -a a --key lost/contexts/*/operator.key auth whoami", status=1)
     expect("the processes", {instance["pid"] for instance in page.query("instances web")}, before)
 
 
@@ -102,27 +102,27 @@ def oidc(page, lab):
     issuer.socket = tls.wrap_socket(issuer.socket, server_side=True)
     issuer.url, issuer.scope = "https://id.example.com", "openid email groups"
 
-    page.do("kith role apply /dev/stdin", ROLE)
+    page.do("kith auth role apply /dev/stdin", ROLE)
     page.save("company.issuer.yaml", "issuer: company")
     page.terminal.write("/usr/local/bin/xdg-open", '#!/bin/sh\nexec curl -sL "$1"\n')
     person = lab.terminal(lab.hosts[-1], "admin")
     page.run("kith login", on=person)
     page.run("kith -a", on=person, shows="ada@example.com")
-    page.run("kith issuer rm")
-    page.execute(Command("kith -o json -a a.example.com whoami"), on=person, status=1, shows='"not_allowed"', retry_s=30)
+    page.run("kith auth issuer rm")
+    page.execute(Command("kith -o json -a a.example.com auth whoami"), on=person, status=1, shows='"not_allowed"', retry_s=30)
 
 
 @scenario("docs/guides/secure/rbac.md")
 def rbac(page, lab):
     page.save("shop.role.yaml", "role: shop\n")
-    page.run("kith can shop-dev run")
+    page.run("kith auth can shop-dev run")
     page.do("install -o admin -m 600 shop-dev.token /home/admin")
     page.replacements["HOST"] = "a"
     holder = lab.terminal(lab.hosts[-1], "admin")
     page.run("kith -a HOST login", on=holder)
-    page.run("kith -a HOST whoami", on=holder, shows="shop-dev")
-    page.run("kith can shop-dev write", status=1, shows="deny")
+    page.run("kith -a HOST auth whoami", on=holder, shows="shop-dev")
+    page.run("kith auth can shop-dev write", status=1, shows="deny")
     page.do("kith kv put colour blue")
     page.await_output("ssh a curl -s localhost:5486/v1/kv/colour?raw", "blue")
-    page.do("kith role apply /dev/stdin", page.block("role: anonymous"))
+    page.do("kith auth role apply /dev/stdin", page.block("role: anonymous"))
     page.await_output("! ssh a curl -sS localhost:5486/v1/kv/colour?raw", "error: 40")
