@@ -164,7 +164,7 @@ def images(page, lab):
     enter(page, "shop", page.block("services:"))
     page.do("echo FROM example/web:1 > Dockerfile && buildah build -t app:1.4 . && buildah push app:1.4 oci:layout:app"
             " && buildah push app:1.4 docker-archive:app.tar:app:1.4 && echo secret > token.txt")
-    page.run("kith images ", shows="shop-web")
+    page.run("kith images  ", shows="shop-web")
     page.run("kith images login ghcr.io USER shop", stdin="secret")
     page.await_output("kith secret ls", "shop-registry-ghcr-io")
 

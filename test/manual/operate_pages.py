@@ -242,8 +242,8 @@ def undo_changes(page, _lab):
     page.save("release.yaml", "batch: release-7")
     page.inline("kith change batch release.yaml --wait")
     page.run("kith service rename")
-    for text in ("kith service blame web", "kith debug refs store", "kith cluster state", "kith cluster state stale", "kith cluster state migrate",
-                 "kith cluster state collect", "kith restart web --depends ID --deadline 10m"):
+    for text in ("kith service blame web", "kith debug refs store", "kith cluster state", "kith cluster state stale",
+                 "kith cluster state migrate", "kith cluster state collect", "kith restart web --depends ID --deadline 10m"):
         page.inline(text)
 
 

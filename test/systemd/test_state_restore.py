@@ -78,7 +78,7 @@ def a_later_failover_is_followed(lab):
     c.power_off()
     run("cp", "-a", "%s/data/." % d.directory, e.directory / "data")
     run("cp", "-a", c.directory / "data/data", f.directory / "data")
-    expect_in("the next steps", "kith cluster rebalance", lab.kith(*setup(lab, "--restore", "later", "root@e", "root@f"), cwd=lab.directory))
+    expect_in("the advice", "kith cluster rebalance", lab.kith(*setup(lab, "--restore", "later", "root@e", "root@f"), cwd=lab.directory))
     expect("the data at the first start", execute("cat /rows/table"), ["row", "later"])
     wait("a current copy", lambda: not copied()["problem"], PATIENCE_S, 1)
     expect("the host and its standby", [copied()["host"], *(copy["host"] for copy in copied()["copies"])], ["f", "e"])

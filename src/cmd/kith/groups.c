@@ -5,11 +5,9 @@
 const struct verb_group everyday_groups[] = {
     {NULL,
      "Deploy",
-     {"deploy", "env set", "env list", "secret set", "releases", "release rollback", "scale",
-      "restart", "run", "down"}},
-    {NULL,
-     "Inspect",
-     {"status", "why", "ps", "logs", "exec", "top", "alerts", "certs", "dashboard"}},
+     {"deploy", "env set", "secret set", "releases", "release rollback", "scale", "restart", "run",
+      "down"}},
+    {NULL, "Inspect", {"status", "why", "ps", "logs", "exec", "alerts", "certs", "dashboard"}},
     {NULL, "Data", {"volumes", "backups", "restore"}},
     {NULL, "Hosts", {"setup", "members", "doctor", "drain"}},
 };

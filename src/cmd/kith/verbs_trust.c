@@ -85,7 +85,7 @@ static const struct verb verbs[] = {
      "WHO is the name or accessor of a token, a role, or bridge:NAME for another cluster. The default is\n"
      "you. PERMISSION is see, read, write, run or grant. A * at the end of OBJECT matches any rest. The\n"
      "exit status is 0 if it is allowed, and 1 if not.\n",
-     "kith can ci write key:shop/cart", kith_can},
+     "kith auth can ci write key:shop/cart", kith_can},
     {"role list", "", 0, 0, 0, "list the roles and their rules", NULL, "kith auth role ls",
      kith_role_list},
     {"role show", "NAME", 1, 1, 0, "print a role as a file", NULL,

@@ -175,7 +175,7 @@ def hidden_names(pages):
     rows = dict(re.findall(r"^\| `([a-z -]+)` \| `([a-z -]+)`", table, re.M))
     for old, new in hidden.items():
         noun, _, rest = old.partition(" ")
-        if rows.get(old) != new and f"{rows.get(noun)} {rest}" != new:
+        if rows.get(old, f"{rows.get(noun)} {rest}") not in (new, *aliases_in(pages[new][1])):
             FAILURES.append(f"docs/reference/compatibility.md does not say that {old} is now {new}")
 
 
