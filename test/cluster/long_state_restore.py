@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`kith setup --restore` on the hosts themselves. test/systemd/test_state_restore.py has ssh, stacks and volumes."""
+"""`kith cluster restore`, by both names, on the hosts themselves. test/systemd/test_state_restore.py has ssh, stacks and volumes."""
 import contextlib
 import glob
 import json
@@ -77,7 +77,7 @@ def wrong_inputs_change_nothing(lab):
     expect_refusal(lab.original, "is set up", "setup", "--restore", lab.backup)
     expect_refusal(lab.founder, "needs the cluster's keys", "setup", "--restore", lab.backup)
     lab.founder.kith("cluster", "init")
-    expect_refusal(lab.founder, "not a backup of cluster", "setup", "--restore", lab.backup)
+    expect_refusal(lab.founder, "not a backup of cluster", "cluster", "restore", lab.backup)
     expect_refusal(lab.founder, "not a Kith backup", "setup", "--restore", os.path.abspath(__file__))
     expect("the files", shell(lab.founder, "find /etc/kith /var/lib/kith -mindepth 1"), "")
 
@@ -86,7 +86,7 @@ def data_and_secrets_come_back(lab):
     """The second host has one of the directories. Its service starts with the secret, and the other one does not start empty"""
     shell(lab.founder, "cp -a %s/copy/.config /root/" % lab.directory)
     shell(lab.heir, "mkdir -m 711 %s; cp -a %s/copy/db %s/" % (DATA, lab.directory, DATA))
-    invitation = lab.founder.kith("setup", "--restore", lab.backup)
+    invitation = lab.founder.kith("cluster", "restore", lab.backup)
     lab.heir.kith(*re.search(r"^  kith (setup .*)$", invitation, re.M)[1].split())
     await_starts(lab.heir, "db", 2)
     expect_in("the stored variables", "kept", lab.founder.kith("env", "ls", "-p", "shop").split())
