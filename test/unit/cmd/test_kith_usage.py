@@ -187,7 +187,8 @@ def completions(line):
 
 def completion(pages):
     """It offers the names of the help, one word at a time. After a former name it still completes the rest."""
-    for line, wanted in (("", {name.split()[0] for name in pages}), ("cluster fi", {"firewall"}), ("token ", {"create", "ls", "revoke", "rm"}),
+    for line, wanted in (("", {name.split()[0] for name in pages}), ("cluster fi", {"firewall"}),
+                         ("token ", {"create", "ls", "revoke", "rm"}),
                          ("cluster firewall o", {"on", "off", "open"}), ("firewall o", {"on", "off", "open"}),
                          ("host drain ", {"members-1"}), ("drain ", {"members-1"}), ("logs web ", {"services-1"}),
                          ("service rollback --with", {"--with-data"}), ("rollback --with", {"--with-data"})):
