@@ -12,11 +12,16 @@ PROGRAM = re.compile(r"(\w*\$|kithd?|kith-ssh|sudo|apt|cat|cd|curl|dig|export|ls
                      r"\{ \w+|(scripts|deploy)/\S+)(\s|$)")
 VARYING = re.compile("|".join([
     r"\b[0-9A-HJKMNP-TV-Z]{26}\b",  # an ID
+    r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b",  # a token's accessor
     r"\b(?=[a-f]*\d)[0-9a-f]{6,}\b|\b[a-f]{12,}\b",  # a digest
     r"\b\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?::[\d.]+)?Z?)?|\b\d\d:\d\d:[\d.]+",  # a time
     r"\b(?:[\d.]+ ?(?:ms|s|min|m|h|d))+\b",  # a duration
-    r"\b[\d.]+ ?(?:[KMGT]iB|B)\b",  # a size
+    r"\b[\d.]+ ?(?:[KMGT]iB|B|bytes)\b",  # a size
+    r"\b[\d.]+ %",  # a measured share
+    r"(?<=\.old-)\w+",  # a replaced volume
+    r"(?<=\bKith )\d\S+",  # a version
     r"(?<=\bon )[a-f]\b"]))  # the host that the scheduler has chosen
+HOST_NAMES = "host names"  # in `varying`: any host may stand in for another, in every line
 
 
 @dataclasses.dataclass
@@ -72,6 +77,8 @@ def mask_cells(lines: list[str], varying: tuple[str, ...]) -> list[list[str]]:
             titles = cells
         elif len(cells) == len(titles):
             cells = ["*" if title in varying else cell for title, cell in zip(titles, cells, strict=True)]
+        if HOST_NAMES in varying:
+            cells = [re.sub(r"\b[a-f]\b", "*", cell) for cell in cells]
         masked.append([VARYING.sub("*", cell) for cell in cells])
     return masked
 

@@ -10,8 +10,9 @@ import subprocess
 import tempfile
 
 import images
+import postgres_images
 from cluster import ROOT, Failed, wait
-from debian_hosts import DebianHosts, run
+from debian_hosts import DebianHosts, remove_cgroups, run
 from drivers.pebble import Pebble
 from fetch import fetched
 from networked import inside
@@ -152,6 +153,12 @@ class ManualLab(DebianHosts):
     def host(self, name):
         return next(host for host in self.hosts if host.name == name)
 
+    def power_on(self, host):
+        remove_cgroups(host.cgroup)
+        self.network.heal(host.number)
+        host.boot()
+        wait("%s to boot" % host.name, host.booted, 180, 0.3)
+
     def install(self):
         self.me.do("dpkg -i kith_*.deb")
 
@@ -168,6 +175,13 @@ class ManualLab(DebianHosts):
                 files = {"srv": None, "srv/index.html": name, "srv/healthz": "ok", "tmp": None, "var/lib/postgresql/data": None}
                 images.write_image(layout, str(len(self.pushed)), [images.layer(files)], {"Env": ["PATH=/bin"], **IMAGES[name]})
                 self.registry.push(layout, str(len(self.pushed)), name if "/" in name else "library/" + name)
+
+    def provide_postgres(self):
+        """A real PostgreSQL, as postgres:15."""
+        _, layout, tag = postgres_images.reference(15).split(":")
+        self.provide_images()
+        with inside(self.outside):
+            self.registry.push(layout, tag, "library/postgres:15")
 
     def provide_ca(self):
         """Returns it, and the flags that make `kith certs enable` use it."""

@@ -28,6 +28,7 @@ class Page:
         self.pending = manual.commands(self.text)
         self.terminal, self.prompts = lab.me, {}
         self.replacements = {"h1": "a", "h2": "b"}  # for placeholders, and for the names and addresses of examples
+        self.varying = ()  # for all commands of the page
         self.count, self.delegated = 0, []
 
     def replaced(self, text):
@@ -66,7 +67,7 @@ class Page:
             output = terminal.do(text, stdin, status)
             if shows not in output:
                 raise Failed("`%s` has not printed %r:\n%s" % (text, shows, output))
-            if command.output and (missing := manual.output_differences(command.output, output, varying)):
+            if command.output and (missing := manual.output_differences(command.output, output, varying + self.varying)):
                 raise Failed("`%s` has not printed %r:\n%s" % (text, missing, output))
             return [output]
 
