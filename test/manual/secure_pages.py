@@ -10,7 +10,7 @@ from lab import PACKAGES
 from manual import Command
 from networked import inside
 from page import scenario
-from projects import DATABASE, PROCESS, STACK, enter
+from projects import DATABASE, PROCESS, enter
 
 sys.path.insert(0, os.path.join(ROOT, "test/cluster/security"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
@@ -55,7 +55,7 @@ def ci_token(page, lab):
     token = re.search(r"^kith\S{30,}$", page.run("kith token create"), re.M)[0]
     page.until("sudo apt-get")
     page.terminal = lab.terminal(lab.hosts[-1], "admin", KITH_TOKEN=token)
-    enter(page, "project", STACK)
+    enter(page, "project", page.block("example/web:1"))
     page.do("cp %s/kith_*.deb ." % PACKAGES)
     page.run("kith -a a.example.com")
     page.execute(Command("kith -o json -a a.example.com deploy -p other"), status=1, shows='"not_allowed"')

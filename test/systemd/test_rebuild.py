@@ -19,6 +19,7 @@ import urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import app_images  # noqa: E402
+import manual  # noqa: E402
 from cluster import ROOT, Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
 from copy_lab import copy_time_ms, isolate_mounts  # noqa: E402
 from debian_hosts import DebianHosts  # noqa: E402
@@ -158,8 +159,7 @@ class Blog:
 
 def manual_commands():
     page = pathlib.Path(ROOT, "docs/guides/operate/recovery.md").read_text()
-    section = page.partition("## Rebuild a cluster from backups")[2].partition("\n#")[0]
-    return [line.strip() for line in section.splitlines() if line.startswith("    ")]
+    return [command.text for command in manual.commands(manual.section(page, "Rebuild a cluster from backups"))]
 
 
 def the_blog_is_backed_up(blog):
