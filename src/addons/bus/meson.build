@@ -62,6 +62,7 @@ kith_bus = static_library(
         'rpc/daemon/bus_functions.c',
         'rpc/daemon/bus_program.c',
         'rpc/daemon/bus_reply.c',
+        'rpc/daemon/shared_cache.c',
         'rules/daemon/bus_rule_calls.c',
         'rules/daemon/bus_rule_do.c',
         'rules/daemon/bus_rule_out.c',

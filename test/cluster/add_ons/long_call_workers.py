@@ -16,6 +16,8 @@ from long_call_versions import apply, start_call  # noqa: E402
 from test_access_bus import allowed, connect  # noqa: E402
 from test_json_values import written  # noqa: E402
 
+GET = "$JS.API.DIRECT.GET.KITH-CACHE"
+
 
 def await_connection(what: str, open_connection: Callable[[], Nats]) -> Nats:
     """The server refuses a key until it has reloaded its accounts, and drops new connections while it does."""
@@ -50,6 +52,12 @@ def connect_with_token(cluster: Cluster, name: str, *rules: dict[str, Any]) -> N
     finally:
         del os.environ["KITH_TOKEN"]
     return await_connection("the token's key", lambda: connect(cluster, example, directory))
+
+
+def connect_as_operator(cluster: Cluster) -> Nats:
+    directory = os.path.join(cluster.folder, "operator-key")
+    example = cluster.peers[0].kith("messages", directory, "--force")
+    return await_connection("the bus", lambda: connect(cluster, example, directory))
 
 
 def replies_survive_a_reload(cluster: Cluster) -> None:
@@ -90,13 +98,42 @@ def a_program_replies_after_a_reload(cluster: Cluster) -> None:
         expect("the replies", (command.communicate()[0].strip(), web.next().payload.strip()), (b"1", b"2"))
 
 
+def collect_runs(client: Nats, function: str) -> set[bytes]:
+    """The distinct results of many calls with the same arguments."""
+    return {client.request(function, b"1").payload for _ in range(30)}
+
+
+def replicas_share_cached_results(cluster: Cluster) -> None:
+    """The instances of `run: {function}` share results, until a restart. No other service reads or writes these."""
+    peer = cluster.peers[0]
+    with connect_as(cluster, "web") as web, connect_as_operator(cluster) as operator:
+        expect("the streams, while no function is pure", operator.stream("STREAM.NAMES")["streams"] or [], [])
+        for name, count in ("rate", 3), ("rival", 1):
+            apply(cluster, name, {"shop." + name: {"pure": True}}, count=count)
+        wait("the cache", lambda: operator.stream("STREAM.INFO.KITH-CACHE"), 30)
+        wait("all instances", lambda: len({json.loads(operator.request("$SRV.PING.rate").payload or "{}").get("id", "")
+                                           for _ in range(50)} - {""}) == 3, 60)
+        before = {wait("the first result", lambda: web.request("shop.rate", b"1").payload, 60)}
+        wait("that it is stored", lambda: operator.stream("STREAM.INFO.KITH-CACHE")["state"]["messages"], 30)
+        expect("the results of all instances", collect_runs(web, "shop.rate"), before)
+        with connect_as(cluster, "rival") as rival:
+            for subject in "$KITH.cache.rate.a", "$KITH.cache.a", GET, GET + ".$KITH.cache.rate.*", GET + ".$KITH.cache.*.*":
+                expect(subject, allowed(rival, lambda subject: rival.publish(subject, b""), subject), False)
+            for query in {"seq": 1}, {"last_by_subj": "$KITH.cache.rate.*"}, {"next_by_subj": "$KITH.cache.rate.*", "seq": 1}:
+                response = rival.request(GET + ".$KITH.cache.rival.a", json.dumps(query).encode())
+                expect("the response to %r" % query, response.payload, b"")
+        peer.kith("restart", "rate", "--wait", timeout=120)
+        wait("the new instances", lambda: web.request("shop.rate", b"0").payload, 60)
+        expect("results from before the restart", collect_runs(web, "shop.rate") & before, set())
+
+
 def main() -> int:
     fetched(["nats-server"], "usr/sbin/nats-server")
     with Cluster(1) as cluster:
         peer = cluster.start("--messages").peers[0]
         text = wait("the bus", lambda: peer.kith("service", "kith-nats", "--file"), 60)
         peer.kith("apply", written(cluster, "bus.yaml", with_program(text, cluster.directory)), "--wait", "--timeout", "120s", timeout=150)
-        return story(*on(cluster, replies_survive_a_reload, a_program_replies_after_a_reload))
+        return story(*on(cluster, replies_survive_a_reload, a_program_replies_after_a_reload, replicas_share_cached_results))
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
 from gateway_lab import Client, GatewayLab  # noqa: E402
+from job_lab import connect_to_bus  # noqa: E402
 
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 FUNCTIONS: dict[str, Any] = {
@@ -18,6 +19,7 @@ FUNCTIONS: dict[str, Any] = {
     "bytes": {"path": "/echo", "input_type": "image/png", "output_type": "image/png"},
     "work": {"path": "/work", "output": {"type": "object"}},
     "again": {"path": "/work", "idempotent": True},
+    "pure": {"path": "/work", "pure": True},
     "narrow": {"path": "/work", "concurrency": 2},
     "open": {"path": "/echo", "export": True},
     "billing": {"path": "/echo", "export": ["billing"]},
@@ -37,6 +39,16 @@ def a_container_calls_a_handler_on_another_host(lab: GatewayLab) -> None:
     expect("the headers", [headers[name] for name in ("Kith-Caller", "Kith-Attempt", "traceparent")], ["shop-web", "1", TRACE])
     expect("the id", len(headers["Kith-Id"]), 26)
     expect("the deadline", int(headers["Kith-Deadline"]) <= time.time() * 1000 + 5100, True)
+
+
+def the_first_result_is_cached(lab: GatewayLab) -> None:
+    """The cache exists before the first call of a pure function, and takes its result."""
+    web = lab.client("shop-web")
+    with connect_to_bus(lab) as bus:
+        wait("the stream", lambda: bus.stream("STREAM.INFO.KITH-CACHE"), 30)
+        first = web.post("/call/pure", {}).json
+        wait("the result is stored", lambda: bus.stream("STREAM.INFO.KITH-CACHE")["state"]["messages"], 30)
+    expect("the second result, and the runs", (web.post("/call/pure", {}).json, len(lab.take_seen("shop-api"))), (first, 1))
 
 
 def payloads_are_checked(lab: GatewayLab) -> None:
@@ -148,9 +160,10 @@ def a_call_survives_a_reload_of_the_bus(lab: GatewayLab) -> None:
 
 def main() -> int:
     with GatewayLab() as lab:
-        return story(*on(lab, a_container_calls_a_handler_on_another_host, payloads_are_checked, bad_requests_get_their_own_status,
-                         only_safe_calls_are_repeated, a_handler_that_hangs_blocks_no_other, a_workflow_chains_calls,
-                         names_belong_to_their_stack, the_command_line_calls_handlers, a_call_survives_a_reload_of_the_bus))
+        return story(*on(lab, a_container_calls_a_handler_on_another_host, the_first_result_is_cached, payloads_are_checked,
+                         bad_requests_get_their_own_status, only_safe_calls_are_repeated, a_handler_that_hangs_blocks_no_other,
+                         a_workflow_chains_calls, names_belong_to_their_stack, the_command_line_calls_handlers,
+                         a_call_survives_a_reload_of_the_bus))
 
 
 if __name__ == "__main__":

@@ -145,7 +145,7 @@ static bool is_valid_file_name(struct bytes name)
     return subject_is_stream(own ? bytes_of(name.data + 1, name.len - 1) : name);
 }
 
-/* Calls `act` for each stream, until one call fails. */
+/* Calls `act` for each stream, until one call fails. Omits the cache, which the new servers create by themselves. */
 static int for_each_stream(struct grow *g,
                            int (*act)(struct grow *g, const char *name, const json_t *config))
 {
@@ -160,7 +160,7 @@ static int for_each_stream(struct grow *g,
         const char *name = json_string_value(json_object_get(config, "name"));
 
         bus_reset_deadline(&g->bus);
-        if (status == KITH_DONE)
+        if (status == KITH_DONE && !(name && strcmp(name, BUS_CACHE) == 0))
             status = name && is_valid_file_name(bytes_str(name))
                          ? act(g, name, config)
                          : kith_failed("a stream's name is not a valid file name");

@@ -2,6 +2,7 @@
 
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/nats/nats_socket.h"
+#include "addons/bus/rpc/daemon/shared_cache.h"
 #include "addons/bus/server/bus_metrics.h"
 #include "core/control/bus/bus_service.h"
 #include "core/control/services/bus.h"
@@ -13,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define STEP_MS    10000 /* Interval of the metrics history, aligned to the wall clock. */
@@ -21,6 +23,8 @@
 #define PAGE_MAX   (32u << 20) /* Each consumer adds about 1 KiB. */
 #define READ_BYTES 65536u
 #define KEY_MAX    65536u
+#define WATCH_MS   500 /* Interval of looking for new accounts. */
+#define ACCOUNTS   "accounts.conf"
 
 /* ---- queries ---- */
 
@@ -145,6 +149,41 @@ static void query_jetstream(struct bus_metrics *metrics, const char *host, json_
     nats_close(n);
 }
 
+/* ---- the cache ---- */
+
+struct cache_watch {
+    struct timespec accounts_time;
+    bool is_used;
+};
+
+/* Returns true if the accounts have changed, and let a service use the cache. */
+static bool read_new_accounts(struct cache_watch *w)
+{
+    struct buf text = {0};
+    struct stat st;
+
+    if (stat(ACCOUNTS, &st) || memcmp(&st.st_mtim, &w->accounts_time, sizeof(st.st_mtim)) == 0)
+        return false;
+    w->accounts_time = st.st_mtim;
+    w->is_used = file_read(&text, ACCOUNTS, 2 * FILE_SPEC_TEXT_MAX) == 0 &&
+                 strstr(buf_cstr(&text), "\"" BUS_CACHE_GET);
+    buf_deinit(&text);
+    return w->is_used;
+}
+
+/* After a failure, the next sample tries again. */
+static void ensure_cache(const char *host, const json_t *jsz, const json_t *varz)
+{
+    kith_time until_us = clock_now_us() + REQUEST_MS * KITH_MS;
+    struct nats *n =
+        bus_metrics_has_stream(jsz, BUS_CACHE) ? NULL : open_server(host, varz, until_us);
+    struct nats_frame response;
+
+    if (n)
+        (void)nats_request(n, shared_cache_create(n), &response, until_us);
+    nats_close(n);
+}
+
 /* ---- output ---- */
 
 /* Replaces the file atomically, without fsync, because it is useful only for seconds. A full disk causes a gap. */
@@ -161,20 +200,24 @@ static void write_sample(const struct history_values *sample)
     buf_deinit(&out);
 }
 
-static void sample_server(struct bus_metrics *metrics, const char *host, const char *port)
+/* Without `metrics`, it only looks after the cache. */
+static void visit_server(struct bus_metrics *metrics, bool needs_cache, const char *host,
+                         const char *port)
 {
     struct arena mem = {0};
     json_t *jsz = get_page(host, port, BUS_METRICS_JSZ);
     kith_time now_us = clock_now_us();
     json_t *varz = jsz ? get_page(host, port, BUS_METRICS_VARZ) : NULL;
 
-    if (varz) {
+    if (varz && metrics) {
         query_jetstream(metrics, host, jsz, varz, &mem);
         struct history_values sample = bus_metrics_sample(metrics, jsz, varz, now_us, &mem);
 
         sample.from_ms = clock_wall_us() / KITH_MS;
         write_sample(&sample);
     }
+    if (varz && needs_cache)
+        ensure_cache(host, jsz, varz);
     json_decref(jsz);
     json_decref(varz);
     arena_deinit(&mem);
@@ -184,8 +227,16 @@ void bus_meter_run(const char *host, const char *port, int pidfd)
 {
     struct bus_metrics metrics = {0};
     struct pollfd server = {.fd = pidfd, .events = POLLIN};
+    struct cache_watch cache = {0};
 
-    while (poll(&server, 1, (int)(STEP_MS - (clock_wall_us() / KITH_MS + AHEAD_MS) % STEP_MS)) <= 0)
-        sample_server(&metrics, host, port);
+    for (;;) {
+        int left_ms = (int)(STEP_MS - (clock_wall_us() / KITH_MS + AHEAD_MS) % STEP_MS);
+        bool is_due = left_ms <= 2 * WATCH_MS;
+
+        if (poll(&server, 1, is_due ? left_ms : WATCH_MS) > 0)
+            break;
+        if (read_new_accounts(&cache) || is_due)
+            visit_server(is_due ? &metrics : NULL, cache.is_used, host, port);
+    }
     bus_metrics_deinit(&metrics);
 }

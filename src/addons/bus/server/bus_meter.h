@@ -3,6 +3,8 @@
 /*
  * Samples the message bus server in whose directory it runs, shortly before each interval of the metrics history ends,
  * and writes the metrics there (core/control/services/bus_series.h). An unavailable value is a gap.
+ *
+ * It also creates the stream of cached results, as soon as the accounts let a service use it.
  */
 
 /* `host` and `port` are those of the server's monitoring pages. Returns when the process of `pidfd` has ended. */

@@ -71,6 +71,21 @@ static const json_t *details_of(const json_t *jsz)
     return NULL;
 }
 
+bool bus_metrics_has_stream(const json_t *jsz, const char *name)
+{
+    const json_t *detail;
+    size_t i;
+
+    json_array_foreach(details_of(jsz), i, detail)
+    {
+        const char *found = json_string_value(json_object_get(detail, "name"));
+
+        if (found && strcmp(found, name) == 0)
+            return true;
+    }
+    return false;
+}
+
 static struct stream *list_streams(const json_t *jsz, size_t *ret_n, struct arena *mem)
 {
     const json_t *details = details_of(jsz), *detail;

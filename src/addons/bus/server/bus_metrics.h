@@ -30,6 +30,8 @@ void bus_metrics_deinit(struct bus_metrics *m);
 /* Parses a monitoring page. Returns a new reference, or NULL if it is not JSON. */
 json_t *bus_metrics_parse_page(const char *text);
 
+bool bus_metrics_has_stream(const json_t *jsz, const char *name); /* on this server */
+
 /* Whether the dead letters must be recounted by stream, which the monitoring pages do not do. */
 bool bus_metrics_need_dead_count(struct bus_metrics *m, const json_t *jsz);
 /* `info` is the STREAM.INFO of BUS_DEAD with all subjects, or NULL if the request failed. */

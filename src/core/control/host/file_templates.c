@@ -4,7 +4,9 @@
 #include "core/control/host/rebind.h"
 #include "core/control/network/attachment.h"
 #include "core/control/network/network.h"
+#include "core/control/services/functions_json.h"
 #include "core/network/network_names.h"
+#include "core/state/hash.h"
 
 #define HOSTS_FILE   "/etc/hosts"
 #define HOST_GATEWAY "host-gateway" /* as with Docker: the address of the container's host */
@@ -39,9 +41,11 @@ static void print_own_name(struct buf *out, const struct context *c, const struc
     buf_printf(out, BYTES_FMT "\n", BYTES_ARG(name));
 }
 
+/* Covers what changes files without an event: the names on the private networks, and the secret of cached results. */
 static uint64_t names_hash(const struct context *c, const struct local_instance *i)
 {
-    return i->network.address ? c->network->names_hash : 0;
+    return (i->network.address ? c->network->names_hash : 0) ^
+           (functions_json_uses_cache(i->spec) ? hash64(ulid_bytes(&i->spec_id)) : 0);
 }
 
 /* Includes the names on the private networks, so that most lookups need no DNS server. */

@@ -71,6 +71,8 @@ struct spec_vars launch_get_values(const struct context *c, const struct local_i
         .token_ms = i->token_created_ms,
         .service = i->spec ? i->spec->name : (struct bytes){0},
         .spec = i->spec,
+        .spec_id = i->spec_id,
+        .restart_stamp = i->restart_stamp,
         .addr = rebind_bound_addr(c, i),
         .ports = i->ports,
         .ports_n = i->ports_n,

@@ -134,10 +134,16 @@ static void print_permissions(struct buf *out, const struct service_spec *spec, 
     for (uint32_t k = 0; k < spec->functions_n; k++)
         add_subject(&l, BUS_REPLY, spec->functions[k].name, "");
     buf_append(out, inboxes.data, inboxes.len);
+    if (!mqtt && functions_json_uses_cache(spec)) {
+        add_subject(&l, BUS_CACHE_PUT, spec->name, ".*");
+        add_subject(&l, BUS_CACHE_GET, spec->name, ".*");
+    }
     if (bus->streams_n)
         add_subject(&l, "", bytes_str("$JS.API.INFO"), "");
-    if (bytes_equal_str(spec->name, BUS_SERVICE)) /* for queue metrics: bus_series.h */
+    if (bytes_equal_str(spec->name, BUS_SERVICE)) { /* for addons/bus/server/bus_meter.h */
         add_subject(&l, "", bytes_str("$JS.API.CONSUMER.INFO.*.*"), "");
+        add_subject(&l, "", bytes_str(BUS_CACHE_CREATE), "");
+    }
     add_streams(&l, inspect_subjects, bus->streams, bus->streams_n);
     add_streams(&l, consume_subjects, bus->streams, bus->streams_n);
     /* an empty list allows all */
@@ -562,6 +568,19 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
 
 /* ---- variables ---- */
 
+static void print_functions(struct buf *out, const struct spec_vars *v)
+{
+    struct buf revision = {0};
+    struct key32 secret;
+
+    buf_printf(&revision, BYTES_FMT " %s %llu", BYTES_ARG(v->service), ulid_text(&v->spec_id).s,
+               (unsigned long long)v->restart_stamp);
+    keys_mac(&secret, bytes_of(v->bus_key->b, sizeof(v->bus_key->b)), "kith cache secret",
+             buf_bytes(&revision));
+    functions_json_print(out, v->catalog, v->spec, &secret);
+    buf_deinit(&revision);
+}
+
 void bus_value_print(struct buf *out, const struct spec_vars *v, struct bytes what)
 {
     if (!v->bus_key || key32_is_zero(v->bus_key))
@@ -577,7 +596,7 @@ void bus_value_print(struct buf *out, const struct spec_vars *v, struct bytes wh
     else if (bytes_equal_str(what, "password"))
         bus_keys_print_password(out, v->bus_key, v->service);
     else if (bytes_equal_str(what, "functions") && v->spec)
-        functions_json_print(out, v->catalog, v->spec);
+        print_functions(out, v);
     else if (bytes_equal_str(what, "callable"))
         functions_json_print_all(out, v->catalog);
 }

@@ -30,6 +30,13 @@
 #define BUS_WEBSOCKET   "websocket"
 #define BUS_OPERATOR    "$operator" /* a user with all permissions; not a valid service name */
 
+/* The stream of cached results (addons/bus/rpc/daemon/shared_cache.h). No service's file can name a subject that starts
+ * with $. */
+#define BUS_CACHE        "KITH-CACHE"
+#define BUS_CACHE_PUT    "$KITH.cache."
+#define BUS_CACHE_GET    "$JS.API.DIRECT.GET." BUS_CACHE "." BUS_CACHE_PUT
+#define BUS_CACHE_CREATE "$JS.API.STREAM.CREATE." BUS_CACHE
+
 #define BUS_GROWING_KEY "kith/messages/growing" /* exists while scaling from 1 server to 3 */
 
 struct bus_permissions;

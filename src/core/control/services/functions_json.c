@@ -123,12 +123,34 @@ static void print_callable(struct buf *out, size_t end, const struct catalog *c,
     }
 }
 
-void functions_json_print(struct buf *out, const struct catalog *c, const struct service_spec *spec)
+/* Recognizes the argv that formats/spec/keys/function_keys.c generates for `run: {function: ...}`. */
+static bool runs_programs(const struct service_spec *spec)
+{
+    return spec->argv_n > 2 && bytes_equal_str(spec->argv[0], "kith-bus") &&
+           bytes_equal_str(spec->argv[1], "functions");
+}
+
+bool functions_json_uses_cache(const struct service_spec *spec)
+{
+    for (uint32_t i = 0; i < spec->functions_n; i++) {
+        if (spec->functions[i].pure)
+            return runs_programs(spec);
+    }
+    return false;
+}
+
+void functions_json_print(struct buf *out, const struct catalog *c, const struct service_spec *spec,
+                          const struct key32 *cache_secret)
 {
     size_t end = out->len + FILE_SPEC_TEXT_MAX - ENTRY_BYTES_MAX;
 
     buf_byte(out, '{');
     print_text(out, "service", spec->name);
+    if (cache_secret && functions_json_uses_cache(spec)) {
+        buf_str(out, ", \"cache_secret\": \"");
+        ascii_print_hex(out, bytes_of(cache_secret->b, sizeof(cache_secret->b)));
+        buf_byte(out, '"');
+    }
     buf_str(out, ", \"functions\": [\n");
     for (uint32_t i = 0; i < spec->functions_n; i++) {
         buf_str(out, i ? ",\n" : "");
@@ -140,13 +162,6 @@ void functions_json_print(struct buf *out, const struct catalog *c, const struct
         print_callable(out, end, c, &spec->bus);
     }
     buf_str(out, "]}\n");
-}
-
-/* Recognizes the argv that formats/spec/keys/function_keys.c generates for `run: {function: ...}`. */
-static bool runs_programs(const struct service_spec *spec)
-{
-    return spec->argv_n > 2 && bytes_equal_str(spec->argv[0], "kith-bus") &&
-           bytes_equal_str(spec->argv[1], "functions");
 }
 
 void functions_json_print_all(struct buf *out, const struct catalog *c)

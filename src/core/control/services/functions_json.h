@@ -11,8 +11,12 @@
 #include "core/control/catalog/catalog.h"
 #include "lib/base/buf.h"
 
-void functions_json_print(struct buf *out, const struct catalog *c,
-                          const struct service_spec *spec);
+/* Whether Kith runs the service's programs, and shares the results of some among its instances. */
+bool functions_json_uses_cache(const struct service_spec *spec);
+
+/* Such a service also gets "cache_secret", unless that is NULL. It must differ for other code. */
+void functions_json_print(struct buf *out, const struct catalog *c, const struct service_spec *spec,
+                          const struct key32 *cache_secret);
 
 /* The value of ${messages.callable}: the functions of all services, as many as fit into a file. Each entry has only
  * the name, version and media types, whether it is pure or idempotent, and whether each call runs a "program". */

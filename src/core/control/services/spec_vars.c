@@ -238,7 +238,7 @@ static void walk_slot(struct variable_walk *w, struct bytes slot_and_port)
 static void walk_messages(struct variable_walk *w, struct bytes what)
 {
     if (w->files_only && bytes_equal_str(what, "functions"))
-        functions_json_print(w->out, w->catalog, w->spec);
+        functions_json_print(w->out, w->catalog, w->spec, /* cache_secret= */ NULL);
     else
         bus_value_print_mutable(w->out, w->catalog, what);
 }

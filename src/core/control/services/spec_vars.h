@@ -34,6 +34,8 @@ struct spec_vars {
     int64_t token_ms;                         /* for ${token}: identifies the instance's start */
     struct bytes service;                     /* the service's name */
     const struct service_spec *spec; /* of the instance, which may be outdated; may be NULL */
+    struct ulid spec_id;             /* of `spec` */
+    uint64_t restart_stamp;          /* with which the instance was started */
     struct bytes addr;
     const struct bound_port *ports;
     uint32_t ports_n;

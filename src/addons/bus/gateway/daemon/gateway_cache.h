@@ -1,23 +1,24 @@
 #ifndef KITH_GATEWAY_CACHE_H
 #define KITH_GATEWAY_CACHE_H
 /*
- * The results of pure functions, which all gateways share in a JetStream stream. The key is a digest of the function's
- * name with its stack, its version, the version of its service, and the arguments. So no release gets the results of
- * other code. The oldest results make room for new ones.
- *
- * The cache is never needed: a call runs its handler if the stream is missing or slow.
+ * A gateway's use of the shared cache (rpc/daemon/shared_cache.h). The key is a digest of the function's name with its
+ * stack, its version, the version of its service, and the arguments. So no release gets the results of other code.
  */
 #include "addons/bus/gateway/daemon/gateway_bus.h"
+#include "addons/bus/rpc/daemon/shared_cache.h"
 #include "addons/bus/rpc/function_payload.h"
 
 struct cache_lookup { /* The owner embeds it, zeroed but for the first two members. */
     void (*on_done)(struct gateway *g, void *user, const struct bytes *result); /* NULL: a miss */
     void *user;
-    char key[65];
+    struct shared_entry entry;
     struct gateway_request request;
 };
 
 struct gateway_cache *gateway_cache_new(void);
+
+/* Creates the stream once this host has a pure function, so that it takes the very first result. */
+void gateway_cache_reconcile(struct gateway *g, bool is_new_connection);
 
 /* Returns false, without a callback, if the cache is unavailable. */
 bool gateway_cache_get(struct gateway *g, struct cache_lookup *l,

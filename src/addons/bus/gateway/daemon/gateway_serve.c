@@ -34,6 +34,7 @@ static void on_sigterm(int signal)
 /* Call when the endpoints, the connection or g->stopping have changed. */
 static void reconcile_parts(struct gateway *g, bool is_new_connection)
 {
+    gateway_cache_reconcile(g, is_new_connection);
     gateway_worker_subscribe(g, is_new_connection);
     gateway_ports_reconcile(g, g->ports);
 }

@@ -9,6 +9,7 @@
 #include "addons/bus/rpc/daemon/bus_function_file.h"
 #include "addons/bus/rpc/daemon/bus_program.h"
 #include "addons/bus/rpc/daemon/bus_reply.h"
+#include "addons/bus/rpc/daemon/shared_cache.h"
 #include "addons/bus/rpc/function_payload.h"
 #include "lib/base/mem.h"
 
@@ -35,6 +36,9 @@ struct job {
     struct traceparent trace;
     kith_time started_us, next_heartbeat_us, deadline_us, timeout_us;
     bool has_range, queueable, running, timed_out;
+    struct shared_entry entry;
+    uint64_t lookup; /* The token of its pending lookup in the shared cache, or 0. */
+    kith_time lookup_end_us;
     struct program program;
 };
 
@@ -46,6 +50,8 @@ struct worker {
     char id[ULID_TEXT_LEN + 1];
     char *const *argv;
     struct call_cache *cache;
+    uint64_t last_lookup;
+    kith_time lookups_resume_us;
     struct job jobs[JOBS_MAX]; /* In order of arrival. */
     size_t jobs_n, running;
     uint64_t succeeded, failed;
@@ -99,6 +105,53 @@ static void remove_job(struct worker *w, size_t i)
     memmove(j, j + 1, (--w->jobs_n - i) * sizeof(*j));
 }
 
+/* ---- the shared cache ---- */
+
+static bool is_shared(const struct job *j)
+{
+    return j->function->spec.pure && j->file->cache_secret.len;
+}
+
+static void start_lookup(struct worker *w, struct job *j)
+{
+    shared_cache_locate(&j->entry, j->file->service, j->file->cache_secret, cache_key_of(j));
+    if (clock_now_us() < w->lookups_resume_us)
+        return;
+    j->lookup = ++w->last_lookup;
+    j->lookup_end_us = clock_now_us() + SHARED_CACHE_LOOKUP_US;
+    nats_post(w->nats, shared_cache_lookup(&j->entry), j->lookup);
+}
+
+static void on_lookup_reply(struct worker *w, uint64_t token, const struct nats_frame *f)
+{
+    for (size_t i = 0; i < w->jobs_n; i++) {
+        if (w->jobs[i].lookup != token)
+            continue;
+        w->jobs[i].lookup = 0;
+        if (!nats_frame_status(f)) {
+            send_result(w, &w->jobs[i], f->payload);
+            remove_job(w, i);
+        }
+        return;
+    }
+}
+
+static void expire_lookup(struct worker *w, struct job *j, kith_time now_us)
+{
+    if (!j->lookup || now_us < j->lookup_end_us)
+        return;
+    j->lookup = 0;
+    w->lookups_resume_us = now_us + SHARED_CACHE_PAUSE_US;
+}
+
+static void share_result(struct worker *w, const struct job *j, struct bytes result)
+{
+    struct nats_message m = shared_cache_store(&j->entry, result);
+
+    if (nats_message_fits(w->nats, &m))
+        nats_publish(w->nats, m);
+}
+
 /* ---- programs ---- */
 
 extern char **environ;
@@ -132,7 +185,7 @@ static int start_job(struct worker *w, struct job *j)
 static void start_waiting(struct worker *w)
 {
     for (size_t i = 0; i < w->jobs_n && w->running < RUNNING_MAX; i++) {
-        int r = w->jobs[i].running ? 0 : start_job(w, &w->jobs[i]);
+        int r = w->jobs[i].running || w->jobs[i].lookup ? 0 : start_job(w, &w->jobs[i]);
 
         if (r) {
             struct buf why = {0};
@@ -154,6 +207,8 @@ static void respond_with_output(struct worker *w, const struct job *j)
     if (!function_result_read(&result, j->function, &why)) {
         send_error(w, j->reply, 500, buf_cstr(&why));
     } else {
+        if (is_shared(j))
+            share_result(w, j, result);
         send_result(w, j, result);
         if (j->function->spec.pure && j->file == w->file)
             call_cache_put(w->cache, cache_key_of(j), result, clock_now_us() - j->started_us);
@@ -180,6 +235,7 @@ static void advance_jobs(struct worker *w)
         int status = 0;
         bool finished = j->running && program_advance(&j->program, &status);
 
+        expire_lookup(w, j, now_us);
         if (!finished && !j->timed_out)
             send_heartbeat(w, j, now_us);
 
@@ -281,6 +337,8 @@ static void on_call(struct worker *w, const struct nats_frame *f)
         return;
     }
     send_heartbeat(w, &j, clock_now_us()); /* Before anything can fail. */
+    if (is_shared(&j))
+        start_lookup(w, &j);
     w->jobs[w->jobs_n++] = j;
 }
 
@@ -352,11 +410,14 @@ static void on_discovery(struct worker *w, const struct nats_frame *f)
 static int receive_all(struct worker *w)
 {
     struct nats_frame f;
+    uint64_t token;
     int r;
 
     while ((r = nats_next(w->nats, &f, 0)) == 0) {
         if (bytes_starts(f.subject, bytes_str("$SRV.")))
             on_discovery(w, &f);
+        else if (nats_parse_token(w->nats, &f, &token))
+            on_lookup_reply(w, token, &f);
         else if (f.reply.len)
             on_call(w, &f);
     }
@@ -379,6 +440,8 @@ static void wait_for_events(const struct worker *w)
             next_us = kith_time_min(next_us, w->jobs[i].deadline_us);
         if (!w->jobs[i].timed_out)
             next_us = kith_time_min(next_us, w->jobs[i].next_heartbeat_us);
+        if (w->jobs[i].lookup)
+            next_us = kith_time_min(next_us, w->jobs[i].lookup_end_us);
     }
     kith_time left_us = next_us - clock_now_us();
 

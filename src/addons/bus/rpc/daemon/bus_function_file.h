@@ -11,6 +11,7 @@
 struct function_file {
     struct function_book book; /* the service's own functions */
     const char *service;
+    struct bytes cache_secret; /* empty: it shares no results */
     struct buf text;
     unsigned references;
 };
