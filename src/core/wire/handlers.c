@@ -89,6 +89,16 @@ bool handlers_have_kind(const struct service_spec *spec, enum handler_kind kind)
     return false;
 }
 
+bool handlers_consume(const struct service_spec *spec, struct bytes queue)
+{
+    size_t at = spec ? spec->stack.name.len : 0;
+
+    return at && queue.len > at && bytes_starts(queue, spec->stack.name) &&
+           queue.data[at] == HANDLER_SEPARATOR &&
+           handlers_find(spec, HANDLER_KIND_QUEUE,
+                         bytes_of(queue.data + at + 1, queue.len - at - 1));
+}
+
 bool handlers_need_gateway(const struct service_spec *spec)
 {
     return spec && (spec->handlers_n || spec->bus.http);

@@ -27,6 +27,8 @@ bool handlers_check(const struct service_spec *spec, struct buf *why);
 const struct handler_spec *handlers_find(const struct service_spec *spec, enum handler_kind kind,
                                          struct bytes name); /* or NULL */
 bool handlers_have_kind(const struct service_spec *spec, enum handler_kind kind);
+/* Whether the service declares the queue STACK:NAME. Accepts NULL. */
+bool handlers_consume(const struct service_spec *spec, struct bytes queue);
 /* Whether the service has handlers, or calls by HTTP. Accepts NULL. */
 bool handlers_need_gateway(const struct service_spec *spec);
 

@@ -31,6 +31,15 @@ def describe(lab: GatewayLab, queue: str, *fields: str) -> list[Any]:
     return [found[field] for field in fields]
 
 
+def await_status(lab: GatewayLab, *texts: str) -> str:
+    def look() -> str:
+        status = str(lab.running()[0].kith("status", check=False).stdout)
+        for text in texts:
+            expect_in("kith status", text, status)
+        return status
+    return str(wait("the finding", look, 120))
+
+
 def a_job_has_a_result_on_every_host(lab: GatewayLab) -> None:
     """A job runs on another host, and its result can be fetched on any host. A large one is stored compressed."""
     lab.begin()
@@ -74,6 +83,7 @@ def failures_end_as_dead_letters(lab: GatewayLab) -> None:
         expect("the status after %r" % job, await_result(web, submit(web, "/queue/work", job)).status, status)
         expect("its attempts", [int(r["headers"]["Kith-Attempt"]) for r in lab.take_seen("shop-worker")], list(range(1, attempts + 1)))
     expect("the dead letters", describe(lab, "shop:work", "dead"), [2])
+    await_status(lab, "shop:work has dead letters", "kith bus queue retry shop:work")
     lab.kith_on_host("queue", "retry", "shop:work")
     wait("that they fail again", lambda: describe(lab, "shop:work", "waiting", "taken", "dead") == [0, 0, 2], 30)
     expect("their attempts", len(lab.take_seen("shop-worker")), 4)
@@ -182,6 +192,8 @@ def jobs_outlast_their_release(lab: GatewayLab) -> None:
     lab.kith_on_host("down", "shop", timeout=120)
     lab.kith_on_host("queue", "retry", "shop:mail")
     expect("the kept job", describe(lab, "shop:mail", "messages", "dead"), [1, 0])  # A last pull may have left it `taken`.
+    lab.kith_on_host("send", "shop:taken", "not a job")
+    expect_not_in("kith status", "shop:taken", await_status(lab, "shop:mail holds jobs", "kith bus queue rm shop:mail"))
     lab.kith_on_host("down", "shop", "--volumes")
     expect_not_in("the queues", "shop:mail", lab.kith_on_host("queue"))
     expect_in("the queues", "shop:taken", lab.kith_on_host("queue"))

@@ -1,5 +1,6 @@
 #include "addons/bus/server/bus_metrics.h"
 
+#include "addons/bus/jobs/queue_stream.h"
 #include "addons/bus/nats/bus_link.h"
 #include "core/control/services/bus_series.h"
 #include "core/wire/wire_metric.h"
@@ -252,6 +253,8 @@ static void add_queue_metrics(struct sample *out, const struct stream *s)
     add_stream_series(out, s, "waiting", METRIC_UNIT_COUNT,
                       known ? messages - in_flight : METRIC_UNKNOWN);
     add_stream_series(out, s, "taken", METRIC_UNIT_COUNT, known ? in_flight : METRIC_UNKNOWN);
+    if (queue_stream_is_own(s->detail))
+        add_stream_series(out, s, "jobs", METRIC_UNIT_COUNT, messages);
 }
 
 /* Unknown for a new or recreated stream. */

@@ -40,7 +40,7 @@
 #define METRICS_PER_SERVICE   15u
 #define METRICS_PER_DAEMON    12u
 #define METRICS_PER_VOLUME    4u
-#define METRICS_PER_BUS       1u
+#define METRICS_PER_BUS       (1u + BUS_SERIES_STREAMS)
 #define METRICS_OF_UPKEEP     (2u + EXPIRING_TOKENS_MAX)
 #define FAILED_REPAIRS_MAX    64u
 #define SERIES_WRITE_BACKLOG  "kith/unstored"
@@ -653,6 +653,23 @@ static bool lacks_majority(const struct catalog *c)
     return coordinator_is_self(c, &cluster_scope) && alert_inputs_in_minority(c);
 }
 
+/* The servers count the jobs of a stack's queue, but only the catalog knows whether anything will take them. */
+static void collect_undeclared_queues(struct metric_batch *out, const struct catalog *c)
+{
+    uint32_t measured = out->count;
+
+    for (uint32_t i = 0; i < measured && out->count - measured < BUS_SERIES_STREAMS; i++) {
+        struct metric_value jobs = out->metrics[i];
+        struct bytes queue =
+            jobs.value ? bus_series_undeclared_queue(c, jobs.series) : (struct bytes){0};
+
+        if (queue.len)
+            add_metric(out,
+                       arena_printf(out->mem, "queue/" BYTES_FMT "/undeclared", BYTES_ARG(queue)),
+                       jobs.value, METRIC_UNIT_COUNT);
+    }
+}
+
 static bool is_bus_reporter(const struct context *c)
 {
     const struct ulid *host = bus_series_host(&c->catalog);
@@ -684,6 +701,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
         if (for_bus || !bus_series_matches(f->samples[i].series))
             out.metrics[out.count++] = f->samples[i];
     }
+    collect_undeclared_queues(&out, &c->catalog);
     add_metric(&out, SERIES_WRITE_BACKLOG, FIXED_ONE * state_store_backlog(t->state),
                METRIC_UNIT_COUNT);
     add_metric(&out, SERIES_CLOCK_SKEW, (uint64_t)(skew_us < 0 ? -skew_us : skew_us),

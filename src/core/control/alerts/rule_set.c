@@ -450,6 +450,19 @@ static const struct alert_rule defaults[] = {
          TEXT("the message bus has not finished growing: queues and streams are closed or missing"),
      .advice = TEXT(
          "If `kith bus grow` was interrupted, run it again with the same directory: `kith bus show` names it.")},
+    {.name = TEXT("dead-letters"),
+     .series = TEXT("queue/*/dead"),
+     .condition = TEXT("queue/*/dead > 0"),
+     .summary = TEXT("the queue {subject} has dead letters"),
+     .advice = TEXT(
+         "`kith bus receive DEAD -o json` shows why they failed. Remove the cause, and run `kith bus queue retry {subject}`.")},
+    {.name = TEXT("queue-undeclared"),
+     .series = TEXT("queue/*/undeclared"),
+     .condition = TEXT("queue/*/undeclared > 0 for 1m"),
+     .for_ms = 1 * MINUTE_MS,
+     .summary = TEXT("the queue {subject} holds jobs, but no service declares it"),
+     .advice = TEXT(
+         "Deploy a release that declares it, or delete its jobs with `kith bus queue rm {subject}`.")},
     {.name = TEXT("standby-behind"),
      .series = TEXT("realm/*/behind"),
      .condition = TEXT("realm/*/behind > 5m"),

@@ -17,13 +17,17 @@
 #define BUS_SERIES_FILE "figures"
 /* Max queues and streams with series, in total. The history holds 500 series. */
 #define BUS_SERIES_STREAMS 40u
-#define BUS_SERIES_MAX     (5 * BUS_SERIES_STREAMS + 4) /* including the server's own */
+#define BUS_SERIES_MAX     (6 * BUS_SERIES_STREAMS + 4) /* including the server's own */
 
 #define BUS_METER_KEY "meter.nk" /* the servers' key for querying JetStream */
 
 struct catalog;
 
 bool bus_series_matches(struct bytes series); /* also accepts a pattern */
+
+/* For the series queue/STACK:NAME/jobs of a queue that no service declares, returns STACK:NAME. Otherwise it is
+ * empty. */
+struct bytes bus_series_undeclared_queue(const struct catalog *c, struct bytes series);
 
 /* The host that evaluates alerts and serves queries for these series: the host of the first healthy server. NULL if
  * there is none. */

@@ -852,6 +852,44 @@ static void test_queue_evaluation_fails_over_to_the_next_server(void **state)
     world_free(w);
 }
 
+static void tell_jobs(struct world *w, kith_time for_us)
+{
+    struct metric_value jobs = {.series = bytes_str("queue/shop:mail/jobs"), .value = 1000};
+
+    for (kith_time at_us = 0; at_us < for_us; at_us += 10 * KITH_SEC) {
+        struct turn t = world_begin(&w->nodes[0]);
+
+        control_on_measurements(w->nodes[0].control, &t,
+                                &(struct event_measure){.metrics = &jobs, .metrics_n = 1});
+        world_finish(&w->nodes[0], &t);
+        pass(w, 10 * KITH_SEC);
+    }
+}
+
+static void test_jobs_raise_an_alert_until_their_queue_is_declared(void **state)
+{
+    (void)state;
+    struct service_spec bus = world_spec(BUS_SERVICE, 1, NULL),
+                        worker = world_spec("shop-worker", 0, NULL);
+    struct world *w = world_new(1);
+
+    world_apply(w, 0, &bus, 1);
+    until(w, world_healthy(w, 0, BUS_SERVICE) == 1, KITH_MIN);
+    tell_jobs(w, 2 * KITH_MIN);
+    assert_true(begun(w, "queue-undeclared") != 0);
+    worker.stack = (struct stack_member){.name = bytes_str("shop"), .service = bytes_str("worker")};
+    worker.handlers = &(struct handler_spec){.kind = HANDLER_KIND_QUEUE,
+                                             .name = bytes_str("mail"),
+                                             .path = bytes_str("/mail"),
+                                             .port = worker.ports[0].name};
+    worker.handlers_n = 1;
+    world_apply(w, 0, &worker, 1);
+    assert_true(world_done(w));
+    tell_jobs(w, KITH_MIN);
+    assert_int_equal(begun(w, "queue-undeclared"), 0);
+    world_free(w);
+}
+
 static void test_withdrawn_canary_raises_an_alert(void **state)
 {
     (void)state;
@@ -1226,6 +1264,7 @@ int main(void)
         cmocka_unit_test(test_stuck_bus_expansion_raises_an_alert),
         cmocka_unit_test(test_queue_evaluation_fails_over_to_the_next_server),
         cmocka_unit_test(test_a_team_on_the_shared_user_is_an_alert),
+        cmocka_unit_test(test_jobs_raise_an_alert_until_their_queue_is_declared),
         cmocka_unit_test(test_withdrawn_canary_raises_an_alert),
         cmocka_unit_test(test_start_time_survives_a_change_of_evaluator),
         cmocka_unit_test(test_unsent_notifications_are_dropped_after_isolation),
