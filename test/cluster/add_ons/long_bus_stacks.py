@@ -93,7 +93,8 @@ def deploy(cluster, **services):
     """Returns the errors. Nothing has to run."""
     image = "oci:%s/image:idle" % cluster.folder
     service = {"image": image, "network_mode": "host", "deploy": {"replicas": 0}}
-    model = {"services": {name: {**service, "x-kith": {"ports": {"http": "auto"}, **keys}} for name, keys in services.items()}}
+    model = {"services": {name: {**service, **({"deploy": {}} if "scale" in keys else {}),
+                                 "x-kith": {"ports": {"http": "auto"}, **keys}} for name, keys in services.items()}}
     done = cluster.peers[0].kith("deploy", "-p", "api", "--detach", "--remove-orphans", "-f",
                                  written(cluster, "compose.yaml", json.dumps(model)), check=False)
     return done.stderr if done.returncode else ""
@@ -115,6 +116,17 @@ def a_deploy_checks_compatibility(cluster):
     expect_in("one name", "rename one", deploy(cluster, one={**queue, "functions": {"jobs": {"path": "/"}}}))
 
 
+def scaling_to_zero_strands_no_call_or_job(cluster):
+    """A service may scale to zero only if all that it serves starts it again."""
+    queues, functions = {"queues": {"jobs": {"path": "/"}}}, {"functions": {"rate": {"path": "/"}}}
+    by_queue = {"scale": {"min": 0, "max": 2, "by": "queue"}}
+    by_requests = {"scale": {"min": 0, "max": 2, "by": "requests"}, "mesh": "http"}
+    for keys in {**by_queue, **queues, **functions}, {**by_queue, **queues, "functions": {"api.rate": {}}}, {**by_requests, **functions}:
+        expect_in(repr(keys), "a call does not start the service", deploy(cluster, one=keys))
+    expect_in("a queue", "requires by: queue", deploy(cluster, one={**by_requests, **queues}))
+    expect("one instance at least", deploy(cluster, one={**queues, **functions, "scale": {"min": 1, "max": 2, "by": "queue"}}), "")
+
+
 def main():
     if shutil.which("nats-server", path="/usr/local/bin:/usr/sbin:/usr/bin") or os.path.exists("/usr/share/kith"):
         raise Skipped("this machine has nats-server or Kith installed")
@@ -125,7 +137,7 @@ def main():
         cluster.peers[0].start()
         cluster.wait_alive(60)
         return story(*on(cluster, the_bus_starts_without_a_restart, a_second_stack_takes_no_jobs_or_calls,
-                         stacks_that_share_keep_doing_so, a_deploy_checks_compatibility))
+                         stacks_that_share_keep_doing_so, a_deploy_checks_compatibility, scaling_to_zero_strands_no_call_or_job))
 
 
 if __name__ == "__main__":

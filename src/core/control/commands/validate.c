@@ -217,6 +217,16 @@ static bool validate_scale(const struct service_spec *spec, struct validate_erro
             err, spec->name,
             "scale.min 0 requires by: queue, or by: requests and `mesh:` or a port that all hosts publish, so that "
             "a request can start the service");
+    if (!s->min && (handlers_have_kind(spec, HANDLER_KIND_FUNCTION) ||
+                    (s->metric == SCALE_BY_QUEUE && spec->functions_n)))
+        return set_error(
+            err, spec->name,
+            "scale.min 0 cannot be used with functions, because a call does not start the service: set min to 1, "
+            "or move the functions to another service");
+    if (!s->min && s->metric != SCALE_BY_QUEUE && handlers_have_kind(spec, HANDLER_KIND_QUEUE))
+        return set_error(
+            err, spec->name,
+            "scale.min 0 with queues requires by: queue, so that a job can start the service");
     if (s->metric == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
         return set_error(err, spec->name,
                          "scaling by latency requires an objective: sla: {latency_p95: 200ms}");
