@@ -162,6 +162,21 @@ def results_expire(lab: GatewayLab) -> None:
         bus.stream("STREAM.UPDATE.KITH-RESULTS", **config)
 
 
+def a_stopped_worker_returns_its_job(lab: GatewayLab) -> None:
+    """A job whose worker is stopped is shown as waiting, and runs as soon as the worker is back, with all its tries."""
+    web = lab.client("shop-web")
+    lab.take_seen("shop-worker")
+    id_ = submit(web, "/queue/work", {"sleep": 5})
+    wait("its run", lambda: lab.take_seen("shop-worker"), 30)
+    expect("the running job", describe(lab, "shop:work", "waiting", "taken"), [0, 1])
+    lab.kith_on_host("stop", "shop-worker", "--wait")
+    expect("the interrupted job", describe(lab, "shop:work", "waiting", "taken"), [1, 0])
+    lab.kith_on_host("start", "shop-worker", "--wait")
+    headers = wait("its next run", lambda: lab.take_seen("shop-worker"), 10)[0]["headers"]
+    expect("that run", (headers["Kith-Id"], headers["Kith-Attempt"]), (id_, "1"))
+    await_result(web, id_).json
+
+
 def growing_the_bus_keeps_jobs_and_results(lab: GatewayLab) -> None:
     """A waiting job and a stored result survive `kith messages grow`."""
     web = lab.client("shop-web")
@@ -191,7 +206,7 @@ def jobs_outlast_their_release(lab: GatewayLab) -> None:
     expect("the queue", describe(lab, "shop:mail", "dead", "tries"), [1, 9])
     lab.kith_on_host("down", "shop", timeout=120)
     lab.kith_on_host("queue", "retry", "shop:mail")
-    expect("the kept job", describe(lab, "shop:mail", "messages", "dead"), [1, 0])  # A last pull may have left it `taken`.
+    expect("the kept job", describe(lab, "shop:mail", "waiting", "taken", "dead"), [1, 0, 0])
     lab.kith_on_host("send", "shop:taken", "not a job")
     expect_not_in("kith status", "shop:taken", await_status(lab, "shop:mail holds jobs", "kith bus queue rm shop:mail"))
     lab.kith_on_host("down", "shop", "--volumes")
@@ -203,7 +218,8 @@ def main() -> int:
     with GatewayLab() as lab:
         return story(*on(lab, a_job_has_a_result_on_every_host, keys_delays_and_topics, failures_end_as_dead_letters,
                          bad_requests_get_their_own_status, queues_and_results_belong_to_their_stack, asynchronous_calls_end,
-                         results_expire, growing_the_bus_keeps_jobs_and_results, jobs_outlast_their_release))
+                         results_expire, a_stopped_worker_returns_its_job,
+                         growing_the_bus_keeps_jobs_and_results, jobs_outlast_their_release))
 
 
 if __name__ == "__main__":

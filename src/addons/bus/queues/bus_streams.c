@@ -2,8 +2,11 @@
 
 #include "addons/bus/jobs/queue_stream.h"
 #include "addons/bus/server/bus_growing.h"
+#include "core/wire/gen/stack.h"
+#include "core/wire/handlers.h"
 #include "lib/base/subject.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define NAME_MAX_BYTES        64
@@ -143,6 +146,42 @@ static int describe_workers(struct bus_link *b, json_t *queue, const char *name,
     return KITH_DONE;
 }
 
+static bool may_be_working(struct bus_link *b, struct bytes service, const char *queue)
+{
+    const struct services *found =
+        connection_query(b->conn, WIRE_GET_SERVICES, &(struct get_services){.service = service},
+                         WIRE_SERVICES, CONN_TIMEOUT_MS);
+
+    return !found || found->services_n != 1 ||
+           (found->services->running && handlers_consume(found->services->spec, bytes_str(queue)));
+}
+
+/* Whether no instance that consumes a stack's queue is running. False if that is unknown. */
+static bool is_unattended(struct bus_link *b, const char *queue)
+{
+    const char *separator = strchr(queue, HANDLER_SEPARATOR);
+
+    if (!separator || getenv("KITH_MESSAGES")) /* A service's key gives no access to the daemon. */
+        return false;
+    struct get_stacks request = {.stack = bytes_of(queue, (size_t)(separator - queue))};
+    struct conn_result res = connection_try(b->conn, WIRE_GET_STACKS, &request, CONN_TIMEOUT_MS);
+
+    if (res.result != KITH_CLIENT_OK)
+        return false;
+    if (res.kind == WIRE_FAILED) /* A token may only be unable to see the stack. */
+        return !b->holder.has_token &&
+               ((const struct failed *)res.response)->code == FAIL_CODE_NOT_FOUND;
+    const struct stack_list *found = res.response;
+
+    if (res.kind != WIRE_STACK_LIST || !found->stacks_n)
+        return res.kind == WIRE_STACK_LIST && !b->holder.has_token;
+    for (uint32_t i = 0; i < found->stacks->services_n; i++) {
+        if (may_be_working(b, found->stacks->services[i].service, queue))
+            return false;
+    }
+    return true;
+}
+
 static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info, const char *name)
 {
     bool ranked = bus_has_priorities(info);
@@ -151,6 +190,11 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
     for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
         if (ranked || !*ranks[i].suffix)
             status = describe_workers(b, queue, name, i);
+    }
+    /* JetStream counts a job that a gateway has returned as taken, until it is delivered again. */
+    if (int_field(queue, "taken") && queue_stream_is_own(info) && is_unattended(b, name)) {
+        add_to_field(queue, "waiting", int_field(queue, "taken"));
+        json_object_set_new(queue, "taken", json_integer(0));
     }
     /* An outbound queue for another cluster. */
     if (!int_field(json_object_get(info, "state"), "consumer_count"))
