@@ -54,7 +54,8 @@ def enqueue(client: Client) -> None:
 
 
 def count_results(bus: Nats) -> int:
-    return int(bus.stream("STREAM.INFO.KITH-RESULTS")["state"]["num_subjects"])
+    return sum(s["state"].get("num_subjects", 0) for s in bus.stream("STREAM.LIST")["streams"]
+               if s["config"]["name"].startswith("KITH-RESULTS-"))
 
 
 def jobs(rows: Rows, rounds: int) -> None:

@@ -32,6 +32,7 @@ kith_bus = static_library(
         'jobs/daemon/queue_meter.c',
         'jobs/daemon/result_route.c',
         'jobs/daemon/result_store.c',
+        'jobs/daemon/result_streams.c',
         'jobs/daemon/stack_queues.c',
         'jobs/job_input.c',
         'jobs/job_label.c',

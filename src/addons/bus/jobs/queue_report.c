@@ -1,17 +1,19 @@
 #include "addons/bus/jobs/queue_report.h"
 
+#include "addons/bus/jobs/queue_stream.h"
 #include "core/wire/handlers.h"
 
-json_t *queue_report_new(int64_t kept_ms)
+json_t *queue_report_new(void)
 {
-    return json_pack("{s:I, s:{}}", "kept_ms", (json_int_t)kept_ms, "queues");
+    return json_pack("{s:{}}", "queues");
 }
 
 void queue_report_add(json_t *report, const struct reported_queue *q)
 {
     json_object_set_new(json_object_get(report, "queues"), q->name,
-                        json_pack("{s:i, s:b, s:I}", "status", (int)q->status, "exported",
-                                  q->is_exported, "oldest_ms", (json_int_t)q->oldest_ms));
+                        json_pack("{s:i, s:b, s:I, s:I}", "status", (int)q->status, "exported",
+                                  q->is_exported, "oldest_ms", (json_int_t)q->oldest_ms, "kept_ms",
+                                  (json_int_t)q->kept_ms));
 }
 
 enum queue_status queue_report_status(const json_t *report, const char *name)
@@ -23,11 +25,15 @@ enum queue_status queue_report_status(const json_t *report, const char *name)
 
 struct result_horizon queue_report_horizon(json_t *report, struct bytes owner, int64_t now_ms)
 {
-    int64_t kept_ms = json_integer_value(json_object_get(report, "kept_ms"));
-    struct result_horizon ret = {.kept_since_ms = kept_ms ? now_ms - kept_ms : 0};
+    struct arena mem = {0};
     json_t *queues = json_object_get(report, "queues"), *queue;
+    const json_t *results = json_object_get(queues, queue_stream_results_name(owner, &mem));
+    int64_t kept_ms = json_integer_value(json_object_get(results, "kept_ms"));
+    struct result_horizon ret = {
+        .kept_since_ms = report ? now_ms - (results ? kept_ms : RESULT_RETENTION / KITH_MS) : 0};
     const char *name;
 
+    arena_deinit(&mem);
     json_object_foreach(queues, name, queue)
     {
         int64_t oldest_ms = json_integer_value(json_object_get(queue, "oldest_ms"));

@@ -16,14 +16,14 @@ enum queue_status {
 };
 
 struct reported_queue {
-    const char *name; /* STACK:NAME, or BUS_CALLS */
+    const char *name; /* STACK:NAME, BUS_CALLS, or that of a stream of results */
     enum queue_status status;
     bool is_exported;
     int64_t oldest_ms; /* as in `struct queue_state` */
+    int64_t kept_ms;   /* for how long a stream of results keeps them; otherwise 0 */
 };
 
-/* `kept_ms` is for how long results are kept; 0 if unknown. */
-json_t *queue_report_new(int64_t kept_ms);
+json_t *queue_report_new(void);
 void queue_report_add(json_t *report, const struct reported_queue *q);
 
 enum queue_status queue_report_status(const json_t *report, const char *name);

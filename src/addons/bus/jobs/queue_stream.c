@@ -12,12 +12,13 @@
 #define NS_PER_US         1000
 #define NS_PER_MS         1000000
 #define JOBS_MAX          1000000
-#define RESULTS_MAX       2000000 /* each takes memory in the servers' index of subjects */
-#define RESULTS_BYTES_MAX (INT64_C(1) << 30)
-#define PULLS_MAX         16384 /* one or two for each host */
+#define RESULTS_MAX       500000 /* each takes memory in the servers' index of subjects */
+#define RESULTS_BYTES_MAX (INT64_C(128) << 20) /* reserved out of a server's 10 GiB */
+#define PULLS_MAX         16384                /* one or two for each host */
 /* This host may not have heard of a deploy yet. */
-#define UNDECLARED_GRACE (10 * KITH_MIN)
-#define SCRATCH_GRACE    (30 * KITH_SEC)
+#define UNDECLARED_GRACE      (10 * KITH_MIN)
+#define SCRATCH_GRACE         (30 * KITH_SEC)
+#define SCRATCH_RESULTS_GRACE KITH_HOUR
 
 static json_int_t int_in(const json_t *info, const char *part, const char *name)
 {
@@ -46,13 +47,27 @@ json_t *queue_stream_config(const char *name, const char *subject, int replicas)
     return config;
 }
 
-json_t *queue_stream_results_config(kith_time retention_us, int replicas)
+const char *queue_stream_results_name(struct bytes owner, struct arena *mem)
 {
-    json_t *config = base_config(BUS_RESULTS, BUS_RESULT ">", replicas);
+    char *name = arena_printf(mem, BUS_RESULTS BYTES_FMT, BYTES_ARG(owner));
+
+    for (char *c = name; *c;
+         c++) /* The owner service.NAME has a dot, and a stream's name cannot. */
+        *c = *c == '.' ? '=' : *c;
+    return name;
+}
+
+json_t *queue_stream_results_config(struct bytes owner, int replicas)
+{
+    struct arena mem = {0};
+    json_t *config =
+        base_config(queue_stream_results_name(owner, &mem),
+                    arena_printf(&mem, BUS_RESULT "*." BYTES_FMT, BYTES_ARG(owner)), replicas);
 
     json_object_update_new(
-        config, json_pack("{s:I, s:i, s:I}", "max_age", (json_int_t)retention_us * NS_PER_US,
+        config, json_pack("{s:I, s:i, s:I}", "max_age", (json_int_t)RESULT_RETENTION * NS_PER_US,
                           "max_msgs", RESULTS_MAX, "max_bytes", (json_int_t)RESULTS_BYTES_MAX));
+    arena_deinit(&mem);
     return config;
 }
 
@@ -118,7 +133,7 @@ static bool is_nearly_full(const json_t *info, const char *used, const char *lim
 {
     json_int_t max = int_in(info, "config", limit);
 
-    return max > 0 && int_in(info, "state", used) > max - max / 100;
+    return max > 0 && int_in(info, "state", used) >= max - max / 100;
 }
 
 int64_t queue_stream_results_kept_since_ms(const json_t *info, int64_t now_ms)
@@ -126,6 +141,13 @@ int64_t queue_stream_results_kept_since_ms(const json_t *info, int64_t now_ms)
     if (is_nearly_full(info, "bytes", "max_bytes") || is_nearly_full(info, "messages", "max_msgs"))
         return queue_stream_read_state(info).oldest_ms;
     return now_ms - int_in(info, "config", "max_age") / NS_PER_MS;
+}
+
+bool queue_stream_results_are_obsolete(const char *name, uint64_t results, kith_time quiet_us)
+{
+    if (rehearsal_name_matches(bytes_str(name + strlen(BUS_RESULTS))))
+        return quiet_us >= SCRATCH_RESULTS_GRACE;
+    return !results && quiet_us >= UNDECLARED_GRACE;
 }
 
 bool queue_stream_is_obsolete(const char *name, uint64_t jobs, kith_time undeclared_us)

@@ -10,16 +10,21 @@
  * A json_t that is returned is a new reference. `info` is JetStream's description of a stream or consumer.
  */
 #include "core/wire/gen/service.h"
+#include "lib/base/arena.h"
 #include "lib/base/time.h"
 
 #include <jansson.h>
 
-#define JOB_LEASE (6 * KITH_SEC)
+#define JOB_LEASE        (6 * KITH_SEC)
+#define RESULT_RETENTION (24 * KITH_HOUR)
 
 json_t *queue_stream_config(const char *name, const char *subject, int replicas);
 /* `queue` is NULL for asynchronous calls. */
 json_t *queue_stream_consumer_config(const struct handler_spec *queue);
-json_t *queue_stream_results_config(kith_time retention_us, int replicas);
+
+/* Each owner (result_record.h) has a stream of results with its own limits, so that it can evict only its own. */
+const char *queue_stream_results_name(struct bytes owner, struct arena *mem);
+json_t *queue_stream_results_config(struct bytes owner, int replicas);
 
 /* Whether a gateway created the stream. No other stream is used or removed. */
 bool queue_stream_is_own(const json_t *info);
@@ -34,6 +39,9 @@ struct queue_state queue_stream_read_state(const json_t *info);
 
 /* The time since which the stream of results has removed nothing. A full stream removes results early. */
 int64_t queue_stream_results_kept_since_ms(const json_t *info, int64_t now_ms);
+
+/* Whether to delete a stream of results that got none for `quiet_us`, which frees the storage that it reserves. */
+bool queue_stream_results_are_obsolete(const char *name, uint64_t results, kith_time quiet_us);
 
 /* Whether to delete a queue that no service has declared for `undeclared_us`, and that got no job meanwhile. A queue
  * with jobs is kept, unless it is of a scratch stack. */

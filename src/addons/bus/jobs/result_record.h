@@ -1,7 +1,7 @@
 #ifndef KITH_BUS_RESULT_RECORD_H
 #define KITH_BUS_RESULT_RECORD_H
 /*
- * A result as a message of the stream BUS_RESULTS. Pure.
+ * A result as a message of its owner's stream (queue_stream.h). Pure.
  *
  * Its subject is BUS_RESULT KEY.OWNER. The owner is the caller's stack, and the key is usually an id (result_id.h). The
  * last message of a subject counts. A large body is compressed with zstd. A BLAKE2b digest covers the subject and all

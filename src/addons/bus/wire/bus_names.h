@@ -10,10 +10,10 @@
 #define BUS_TOPICS "kith-topics" /* the service that joins topics with subjects */
 #define BUS_LATER  "KITH-LATER"  /* The stream of delayed messages: later.SUBJECT. */
 
-#define BUS_RESULTS "KITH-RESULTS" /* The stream of results of jobs and asynchronous calls. */
-#define BUS_RESULT  "_RESULT."     /* Its subject prefix. */
-#define BUS_CALLS   "KITH-CALLS"   /* The queue of asynchronous calls. */
-#define BUS_CALL    "_CALL"        /* Its subject. */
+#define BUS_RESULTS "KITH-RESULTS-" /* Prefix of the stream with the results of one stack. */
+#define BUS_RESULT  "_RESULT."      /* The subject prefix of those streams. */
+#define BUS_CALLS   "KITH-CALLS"    /* The queue of asynchronous calls. */
+#define BUS_CALL    "_CALL"         /* Its subject. */
 
 #define BUS_PARKED "kith-grow" /* Subject prefix of a stream that `kith bus grow` is saving. */
 #define BUS_CLOSED "_CLOSED."  /* Subject prefix of a queue that is closed to publishers. */

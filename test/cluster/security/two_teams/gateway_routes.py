@@ -31,7 +31,7 @@ def check_queues_and_results(teams: Teams, a: Client, b: Client) -> None:
     a.post("/call/a-b:secret", {}, {"Prefer": "respond-async"}).expect_error(403, "forbidden")
     a.request("GET", "/results/" + id_, headers={"Kith-Owner": "a-b"}).expect_error(404, "not_found")
     a.get("/results/%s.a-b" % id_).expect_error(400, "bad_request")
-    for words in ("send", "a-b:jobs", "{}"), ("receive", "a-b:jobs"), ("receive", "KITH-RESULTS"), ("queue", "rm", "a-b:jobs"):
+    for words in ("send", "a-b:jobs", "{}"), ("receive", "a-b:jobs"), ("receive", "KITH-RESULTS-a-b"), ("queue", "rm", "a-b:jobs"):
         expect("`kith %s` of A fails" % " ".join(words), teams.kith("a", *words)[0] != 0, True)
     expect("B's callers", teams.must("b", "exec", "a-b-rpc", "--", "cat", "/tmp/www/calls").split(), ["a-b-rpc"] * 2)
 

@@ -41,9 +41,7 @@ void held_job_init(struct gateway *g, struct held_job *j, const struct nats_fram
                               .headers = arena_bytes(&j->mem, nats_frame_lines(f->headers)),
                               .payload = arena_bytes(&j->mem, f->payload)};
     job_label_read(&j->label, &j->message, d);
-    result_slot_init(&j->result,
-                     result_record_subject(j->label.owner, ulid_text(&j->label.id).s, &j->mem),
-                     user);
+    result_slot_init(&j->result, j->label.owner, ulid_text(&j->label.id).s, &j->mem, user);
     gateway_timer_set(g, &j->renewal, clock_now_us() + RENEWAL_INTERVAL, renew_hold, j);
     g->busy_n++;
 }

@@ -27,6 +27,8 @@ static void on_reply(struct gateway *g, void *user, const struct nats_frame *f)
 
     response.frame = body ? f : NULL;
     response.body = body;
+    if (r->on_silence && (!f || nats_frame_status(f)))
+        r->on_silence(g, r->user);
     if (body || response.refusal.code != BUS_UNAVAILABLE)
         r->on_done(g, r->user, &response);
     else

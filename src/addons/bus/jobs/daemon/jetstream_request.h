@@ -16,6 +16,8 @@ struct jetstream_response {         /* borrowed during the callback */
 struct jetstream_request { /* The owner embeds it, zeroed. */
     struct nats_message message;
     void (*on_done)(struct gateway *g, void *user, const struct jetstream_response *r);
+    /* May be set after sending. Called after each attempt that got no response from JetStream. */
+    void (*on_silence)(struct gateway *g, void *user);
     void *user;
     kith_time deadline_us;
     struct gateway_request attempt;

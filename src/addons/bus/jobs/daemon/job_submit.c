@@ -1,6 +1,7 @@
 #include "addons/bus/jobs/daemon/job_submit.h"
 
 #include "addons/bus/jobs/daemon/result_store.h"
+#include "addons/bus/jobs/daemon/result_streams.h"
 #include "lib/base/mem.h"
 
 #include <inttypes.h>
@@ -146,32 +147,41 @@ static void prepare_key(struct submit *s)
                                       BYTES_ARG(s->job.key_scope), BYTES_ARG(s->job.key));
 
     s->payload_hash = hash_to_hex(s->job.payload, &s->mem);
-    result_slot_init(
-        &s->key,
-        result_record_subject(s->job.label.owner, hash_to_hex(bytes_str(scoped), &s->mem), &s->mem),
-        s);
+    result_slot_init(&s->key, s->job.label.owner, hash_to_hex(bytes_str(scoped), &s->mem), &s->mem,
+                     s);
 }
 
 /* ---- starting ---- */
 
-/* An instance can start before the keeper has created its queue. */
+/* An instance can start before the keeper has created its queue. A job whose result could not be stored would run
+ * again and again, so it is not accepted. */
 static void await_queue(struct gateway *g, void *user)
 {
     struct submit *s = user;
     enum queue_status status =
         s->job.queue ? queue_report_status(gateway_jobs_report(g), s->job.queue) : QUEUE_READY;
+    const char *refusal = NULL;
+    bool is_ready =
+        status == QUEUE_READY && ((!s->job.queue && !s->job.key.len) ||
+                                  result_streams_ensure(g, s->job.label.owner, &refusal));
 
-    if (status == QUEUE_READY && s->job.key.len)
+    if (is_ready && s->job.key.len)
         claim_key(g, s);
-    else if (status == QUEUE_READY)
+    else if (is_ready)
         store_job(g, s);
+    else if (refusal)
+        finish_submit(
+            g, s, GATEWAY_OVERLOADED,
+            arena_printf(&s->mem, "the bus cannot keep the results of this stack: %s", refusal));
     else if (status == QUEUE_FOREIGN)
         finish_submit(
             g, s, GATEWAY_NAME_TAKEN,
             "another queue or stream takes this name: see `kith bus queue` and `kith bus stream`");
     else if (clock_now_us() >= s->deadline_us)
         finish_submit(g, s, GATEWAY_NO_BUS,
-                      "its queue is not created yet: see `kith logs kith-gateway`");
+                      status == QUEUE_READY
+                          ? "the message bus does not respond: see `kith why kith-nats`"
+                          : "its queue is not created yet: see `kith logs kith-gateway`");
     else
         gateway_timer_set(g, &s->timer, clock_now_us() + CREATION_POLL, await_queue, s);
 }

@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RESULT_RETENTION (24 * KITH_HOUR)
-
 struct pass {
     struct bus_link *b;
     struct queue_audit *now;
@@ -76,21 +74,6 @@ static json_t *find_or_create_stream(struct pass *p, const char *name, json_t *c
     return info;
 }
 
-static void audit_results(struct pass *p, int replicas)
-{
-    struct bus_refusal refusal;
-    json_t *info = find_or_create_stream(
-        p, BUS_RESULTS, queue_stream_results_config(RESULT_RETENTION, replicas), &refusal);
-    int64_t now_ms = clock_wall_us() / KITH_MS;
-
-    if (!info)
-        kith_progress("cannot create the stream of results: %s", refusal.text);
-    p->now->kept_ms =
-        info ? now_ms - queue_stream_results_kept_since_ms(info, now_ms) : p->last->kept_ms;
-    p->now->complete = info != NULL;
-    json_decref(info);
-}
-
 static bool ensure_consumer(struct pass *p, const char *name, const json_t *info, bool was_ready)
 {
     json_t *declaration = json_object_get(p->now->declared, name);
@@ -132,27 +115,57 @@ static void audit_declared(struct pass *p, const char *name, const json_t *decla
     json_decref(info);
 }
 
-static void audit_undeclared(struct pass *p, const char *name, const json_t *info)
+/* Since when the stream has been undeclared, and has got no message. 0 if the last pass saw otherwise. */
+static kith_time find_quiet_since(const struct pass *p, const char *name, uint64_t last_seq)
 {
     const struct audited_queue *before = find_queue(p->last, name);
+
+    return before && before->last_seq == last_seq ? before->undeclared_us : 0;
+}
+
+static void delete_stream(struct pass *p, const char *name)
+{
+    struct bus_refusal refusal; /* Another gateway may be first. */
+
+    bus_reset_deadline(p->b);
+    json_decref(
+        bus_api_try(p->b, arena_printf(&p->now->mem, "STREAM.DELETE.%s", name), NULL, &refusal));
+}
+
+static void audit_undeclared(struct pass *p, const char *name, const json_t *info)
+{
     struct queue_state state = queue_stream_read_state(info);
-    bool is_quiet = before && before->undeclared_us && before->last_seq == state.last_seq;
-    kith_time since_us = is_quiet ? before->undeclared_us : clock_now_us();
+    kith_time quiet_us = find_quiet_since(p, name, state.last_seq);
+    kith_time since_us = quiet_us ? quiet_us : clock_now_us();
 
     if (queue_stream_is_obsolete(name, state.jobs, clock_now_us() - since_us)) {
-        struct bus_refusal refusal; /* Another gateway may be first. */
-
         kith_progress("deleting the queue %s, which no service declares", name);
-        bus_reset_deadline(p->b);
-        json_decref(bus_api_try(p->b, arena_printf(&p->now->mem, "STREAM.DELETE.%s", name), NULL,
-                                &refusal));
+        delete_stream(p, name);
         return;
     }
-    if (state.jobs && !is_quiet)
+    if (state.jobs && !quiet_us)
         kith_progress("keeping the queue %s, which no service declares, with %" PRIu64 " jobs",
                       name, state.jobs);
     p->now->queues[p->now->queues_n++] = (struct audited_queue){
         .found = {.name = arena_str(&p->now->mem, bytes_str(name)), .oldest_ms = state.oldest_ms},
+        .last_seq = state.last_seq,
+        .undeclared_us = since_us};
+}
+
+static void audit_results(struct pass *p, const char *name, const json_t *info)
+{
+    struct queue_state state = queue_stream_read_state(info);
+    kith_time quiet_us = find_quiet_since(p, name, state.last_seq);
+    kith_time since_us = quiet_us ? quiet_us : clock_now_us();
+    int64_t now_ms = clock_wall_us() / KITH_MS;
+
+    if (queue_stream_results_are_obsolete(name, state.jobs, clock_now_us() - since_us)) {
+        delete_stream(p, name);
+        return;
+    }
+    p->now->queues[p->now->queues_n++] = (struct audited_queue){
+        .found = {.name = arena_str(&p->now->mem, bytes_str(name)),
+                  .kept_ms = now_ms - queue_stream_results_kept_since_ms(info, now_ms)},
         .last_seq = state.last_seq,
         .undeclared_us = since_us};
 }
@@ -184,12 +197,15 @@ bool queue_audit_run(struct queue_audit *ret, struct bus_link *b, json_t *declar
     ret->declared = json_incref(declared);
     ret->queues = arena_array(&ret->mem, json_object_size(declared) + json_object_size(p.streams),
                               sizeof(*ret->queues));
-    audit_results(&p, replicas);
+    ret->complete = true;
     json_object_foreach(declared, name, value) audit_declared(&p, name, value, replicas);
     json_object_foreach(p.streams, name, value)
     {
         if (queue_stream_is_own(value) && bus_is_queue(value) && !json_object_get(declared, name))
             audit_undeclared(&p, name, value);
+        else if (queue_stream_is_own(value) &&
+                 bytes_starts(bytes_str(name), bytes_str(BUS_RESULTS)))
+            audit_results(&p, name, value);
     }
     qsort(ret->queues, ret->queues_n, sizeof(*ret->queues), compare_names);
     /* Queues need the stream of dead letters, and the service that forwards delayed jobs. */

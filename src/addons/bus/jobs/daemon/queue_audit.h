@@ -19,10 +19,9 @@ struct audited_queue {
 struct queue_audit { /* valid when zeroed */
     struct arena mem;
     json_t *declared;
-    struct audited_queue *queues; /* by name, with BUS_CALLS */
+    struct audited_queue *queues; /* by name, with BUS_CALLS and the streams of results */
     size_t queues_n;
-    int64_t kept_ms; /* for how long results are kept; 0 if unknown */
-    bool complete;   /* Every declared queue is ready, or cannot become so. */
+    bool complete; /* Every declared queue is ready, or cannot become so. */
 };
 
 /* Returns false and leaves *ret zeroed if the streams cannot be listed. Logs what it changes or cannot change. */

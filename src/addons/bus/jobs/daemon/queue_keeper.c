@@ -67,7 +67,7 @@ static void audit_and_report(struct keeper *k)
     queue_audit_deinit(&k->audit);
     k->audit = next;
     k->audit_due_us = next.complete ? clock_now_us() + AUDIT_INTERVAL : 0;
-    json_t *report = queue_report_new(next.kept_ms);
+    json_t *report = queue_report_new();
 
     for (size_t i = 0; i < next.queues_n; i++)
         queue_report_add(report, &next.queues[i].found);

@@ -95,7 +95,7 @@ enum gateway_error result_route_get(struct gateway *g, struct http_exchange *x, 
     *f = (struct fetch){
         .exchange = x, .id = parsed, .until_us = clock_now_us() + wait_us, .pause_us = FIRST_PAUSE};
     f->owner = job_label_owner(x->caller, &f->mem);
-    result_slot_init(&f->slot, result_record_subject(f->owner, ulid_text(&parsed).s, &f->mem), f);
+    result_slot_init(&f->slot, f->owner, ulid_text(&parsed).s, &f->mem, f);
     read_result(g, f);
     return GATEWAY_OK;
 }

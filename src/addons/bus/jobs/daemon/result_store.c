@@ -1,13 +1,17 @@
 #include "addons/bus/jobs/daemon/result_store.h"
 
+#include "addons/bus/jobs/daemon/result_streams.h"
+#include "addons/bus/jobs/queue_stream.h"
 #include "lib/base/json_writer.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-void result_slot_init(struct result_slot *s, struct bytes subject, void *user)
+void result_slot_init(struct result_slot *s, struct bytes owner, const char *key, struct arena *mem,
+                      void *user)
 {
-    *s = (struct result_slot){.subject = subject, .user = user};
+    *s = (struct result_slot){
+        .owner = owner, .subject = result_record_subject(owner, key, mem), .user = user};
 }
 
 void result_slot_deinit(struct result_slot *s)
@@ -54,8 +58,10 @@ void result_store_read(struct gateway *g, struct result_slot *s, result_callback
     s->on_done = on_done;
     jetstream_request_send(
         g, &s->request,
-        (struct nats_message){.subject = bytes_str("$JS.API.STREAM.MSG.GET." BUS_RESULTS),
-                              .payload = arena_bytes(&s->mem, buf_bytes(&query))},
+        (struct nats_message){
+            .subject = bytes_str(arena_printf(&s->mem, "$JS.API.STREAM.MSG.GET.%s",
+                                              queue_stream_results_name(s->owner, &s->mem))),
+            .payload = arena_bytes(&s->mem, buf_bytes(&query))},
         on_read, s);
     buf_deinit(&query);
 }
@@ -72,6 +78,14 @@ static void on_written(struct gateway *g, void *user, const struct jetstream_res
         s->on_done(g, s->user, note_failure(s, &r->refusal));
 }
 
+/* The stream may have been deleted since the job was submitted, or the job did not come through a gateway. */
+static void on_write_unanswered(struct gateway *g, void *user)
+{
+    const struct result_slot *s = user;
+
+    result_streams_recreate(g, s->owner);
+}
+
 static void write_record(struct gateway *g, struct result_slot *s, const struct result_record *r,
                          bool is_conditional, result_callback *on_done)
 {
@@ -85,6 +99,7 @@ static void write_record(struct gateway *g, struct result_slot *s, const struct 
                          s->seq, BYTES_ARG(m.headers)));
     s->on_done = on_done;
     jetstream_request_send(g, &s->request, m, on_written, s);
+    s->request.on_silence = on_write_unanswered;
 }
 
 void result_store_write(struct gateway *g, struct result_slot *s, const struct result_record *r,

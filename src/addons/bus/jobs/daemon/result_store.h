@@ -16,7 +16,7 @@ enum result_outcome {
 typedef void result_callback(struct gateway *g, void *user, enum result_outcome outcome);
 
 struct result_slot { /* The owner embeds it, and starts one operation at a time. */
-    struct bytes subject;
+    struct bytes owner, subject;
     void *user;
     struct result_record
         record;      /* after a read with RESULT_OK, until the next operation has started */
@@ -27,8 +27,9 @@ struct result_slot { /* The owner embeds it, and starts one operation at a time.
     struct jetstream_request request;
 };
 
-/* `subject` is from result_record_subject(), and is borrowed. */
-void result_slot_init(struct result_slot *s, struct bytes subject, void *user);
+/* `owner` is borrowed, and the subject is allocated in `mem`. */
+void result_slot_init(struct result_slot *s, struct bytes owner, const char *key, struct arena *mem,
+                      void *user);
 void result_slot_deinit(struct result_slot *s); /* No operation may be pending. */
 
 void result_store_read(struct gateway *g, struct result_slot *s, result_callback *on_done);

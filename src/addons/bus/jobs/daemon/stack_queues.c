@@ -38,9 +38,8 @@ static int take_down_stream(struct bus_link *b, const json_t *info, struct bytes
     if (!name || !queue_stream_is_own(info))
         return KITH_DONE;
     bus_reset_deadline(b);
-    if (deletes && strcmp(name, BUS_RESULTS) == 0)
-        return purge_subjects(b, "STREAM.PURGE." BUS_RESULTS,
-                              json_sprintf(BUS_RESULT "*." BYTES_FMT, BYTES_ARG(stack)));
+    if (deletes && strcmp(name, queue_stream_results_name(stack, b->conn->mem)) == 0)
+        return bus_api_do(b, "STREAM.DELETE", name, NULL);
     if (!bytes_starts(bytes_str(name), stack) || name[stack.len] != HANDLER_SEPARATOR)
         return KITH_DONE;
     *ret_found = true;

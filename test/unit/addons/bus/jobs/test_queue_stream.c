@@ -2,6 +2,7 @@
 #include "addons/bus/jobs/queue_stream.h"
 
 #include "lib/base/rehearsal_names.h"
+#include "lib/base/subject.h"
 #include "test.h"
 
 static void only_own_streams_and_consumers_are_recognized(void **state)
@@ -25,12 +26,13 @@ static void only_own_streams_and_consumers_are_recognized(void **state)
 static void a_full_stream_keeps_results_for_a_shorter_time(void **state)
 {
     (void)state;
-    json_t *info =
-        json_pack("{s:o, s:{s:i, s:s}}", "config", queue_stream_results_config(KITH_MIN, 1),
-                  "state", "messages", 1, "first_ts", "1970-01-01T00:01:30.123456789Z");
+    json_t *info = json_pack("{s:o, s:{s:i, s:s}}", "config",
+                             queue_stream_results_config(bytes_str("shop"), 1), "state", "messages",
+                             1, "first_ts", "1970-01-01T00:01:30.123456789Z");
 
-    assert_int_equal(queue_stream_results_kept_since_ms(info, 100000), 40000);
-    json_object_set_new(json_object_get(info, "state"), "bytes", json_integer(1 << 30));
+    assert_int_equal(queue_stream_results_kept_since_ms(info, 100000),
+                     100000 - RESULT_RETENTION / KITH_MS);
+    json_object_set_new(json_object_get(info, "state"), "bytes", json_integer(128 << 20));
     assert_int_equal(queue_stream_results_kept_since_ms(info, 100000), 90123);
     json_decref(info);
 }
@@ -45,9 +47,26 @@ static void only_a_scratch_stack_loses_its_jobs(void **state)
     assert_true(queue_stream_is_obsolete("shop:mail", 0, KITH_HOUR));
     assert_false(queue_stream_is_obsolete("shop:mail", 0, KITH_MIN));
     assert_false(queue_stream_is_obsolete("shop:mail", 1, 1000 * KITH_HOUR));
-    assert_false(queue_stream_is_obsolete("KITH-RESULTS", 0, KITH_HOUR));
+    assert_false(queue_stream_is_obsolete("KITH-CALLS", 0, KITH_HOUR));
     assert_true(queue_stream_is_obsolete(scratch, 1, KITH_MIN));
     assert_false(queue_stream_is_obsolete(scratch, 1, KITH_SEC));
+    arena_deinit(&mem);
+}
+
+static void unused_streams_of_results_are_deleted(void **state)
+{
+    (void)state;
+    struct arena mem = {0};
+    const char *lone = queue_stream_results_name(bytes_str("service.web"), &mem);
+    const char *scratch = queue_stream_results_name(
+        rehearsal_name_make(bytes_str("shop"), &(struct ulid){{1}}, &mem), &mem);
+
+    assert_true(subject_is_stream(bytes_str(lone)));
+    assert_true(queue_stream_results_are_obsolete(lone, 0, KITH_HOUR));
+    assert_false(queue_stream_results_are_obsolete(lone, 0, KITH_MIN));
+    assert_false(queue_stream_results_are_obsolete(lone, 1, 1000 * KITH_HOUR));
+    assert_true(queue_stream_results_are_obsolete(scratch, 1, KITH_HOUR));
+    assert_false(queue_stream_results_are_obsolete(scratch, 1, KITH_MIN));
     arena_deinit(&mem);
 }
 
@@ -56,6 +75,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_own_streams_and_consumers_are_recognized),
         cmocka_unit_test(a_full_stream_keeps_results_for_a_shorter_time),
+        cmocka_unit_test(unused_streams_of_results_are_deleted),
         cmocka_unit_test(only_a_scratch_stack_loses_its_jobs),
     };
 
