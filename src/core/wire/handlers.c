@@ -38,6 +38,25 @@ static const char *find_list_problem(const struct handler_spec *h)
     return NULL;
 }
 
+/* The text is JSON, where a quote within a string is escaped. So this matches only a whole key. */
+static bool has_escaped_ref(struct bytes schema)
+{
+    for (size_t at = 0; at < schema.len; at++) {
+        if (bytes_starts(bytes_of(schema.data + at, schema.len - at), bytes_str("\"$$ref\":")) &&
+            at && schema.data[at - 1] != '\\')
+            return true;
+    }
+    return false;
+}
+
+const char *handler_find_escaped_ref(struct bytes input, struct bytes output)
+{
+    return has_escaped_ref(input) || has_escaped_ref(output)
+               ? "the key $$ref in its schema refers to nothing: write $ref, since only the values of a Compose file "
+                 "need $$"
+               : NULL;
+}
+
 static const char *find_problem(const struct service_spec *spec, const struct handler_spec *h)
 {
     if (!handler_is_name(h->kind, h->name))
@@ -52,7 +71,9 @@ static const char *find_problem(const struct service_spec *spec, const struct ha
         return "write the path as in a URL: / first, no ? or #, and %20 for a space";
     if (!has_port(spec, h->port))
         return "the service has no such port";
-    return find_list_problem(h);
+    const char *problem = handler_find_escaped_ref(h->input, h->output);
+
+    return problem ? problem : find_list_problem(h);
 }
 
 bool handlers_check(const struct service_spec *spec, struct buf *why)

@@ -21,6 +21,9 @@
 
 /* The name of a function or topic: words of letters, digits, - and _, separated by dots. A queue's is one word. */
 bool handler_is_name(enum handler_kind kind, struct bytes name);
+/* Returns the problem, as static text, if a schema has the key $$ref. That is an unknown keyword, which checks nothing.
+ * Otherwise NULL. */
+const char *handler_find_escaped_ref(struct bytes input, struct bytes output);
 /* Returns false and appends the reason to *why if a handler of the service is invalid. */
 bool handlers_check(const struct service_spec *spec, struct buf *why);
 

@@ -116,6 +116,20 @@ def a_deploy_checks_compatibility(cluster):
     expect_in("one name", "rename one", deploy(cluster, one={**queue, "functions": {"jobs": {"path": "/"}}}))
 
 
+def references_of_schemas_are_resolved(cluster):
+    """A deploy is refused if a $ref leads nowhere, or is escaped so that it would check nothing."""
+    for key, side in ("functions", "input"), ("functions", "output"), ("queues", "input"):
+        for schema, text in (({"$ref": "#/missing"}, '"#/missing" cannot be resolved'), ({"items": {"$ref": "a.json"}}, "nothing is fetched"),
+                             ({"$defs": {"unused": {"$ref": "#missing"}}}, "cannot be resolved"),
+                             ({"$$ref": "#/$$defs/n", "$defs": {"n": {}}}, "write $ref")):
+            expect_in(repr(schema), text, deploy(cluster, one={key: {"check": {"path": "/", side: schema}}}))
+    valid = {"$ref": "#/$$defs/n", "$defs": {"n": {"type": "integer"}}}
+    expect("a valid one", deploy(cluster, one={"functions": {"check": {"path": "/", "input": valid}}}), "")
+    released = {"service": "lax", "count": 0, "run": {"function": ["cat"]}, "functions": {"lax.echo": {"input": {"$$ref": "#"}}}}
+    done = cluster.peers[0].kith("apply", written(cluster, "lax.yaml", json.dumps(released)), check=False)
+    expect("a function without a path", (done.returncode, "write $ref" in done.stdout + done.stderr), (0, True))
+
+
 def scaling_to_zero_strands_no_call_or_job(cluster):
     """A service may scale to zero only if all that it serves starts it again."""
     queues, functions = {"queues": {"jobs": {"path": "/"}}}, {"functions": {"rate": {"path": "/"}}}
@@ -137,7 +151,8 @@ def main():
         cluster.peers[0].start()
         cluster.wait_alive(60)
         return story(*on(cluster, the_bus_starts_without_a_restart, a_second_stack_takes_no_jobs_or_calls,
-                         stacks_that_share_keep_doing_so, a_deploy_checks_compatibility, scaling_to_zero_strands_no_call_or_job))
+                         stacks_that_share_keep_doing_so, a_deploy_checks_compatibility, references_of_schemas_are_resolved,
+                         scaling_to_zero_strands_no_call_or_job))
 
 
 if __name__ == "__main__":

@@ -355,6 +355,21 @@ static void warn_of_twins(struct cmd_txn *cmd, const struct apply *request)
     arena_deinit(&mem);
 }
 
+/* A function with a path is refused instead. Earlier releases accepted this for the others. */
+static void warn_of_escaped_refs(struct cmd_txn *cmd, const struct apply *request)
+{
+    for (uint32_t k = 0, warnings = 0; k < request->specs_n; k++) {
+        for (uint32_t i = 0; i < request->specs[k].functions_n && warnings < WARNINGS_MAX; i++) {
+            const struct function_spec *f = &request->specs[k].functions[i];
+            const char *problem = handler_find_escaped_ref(f->input, f->output);
+
+            if (problem)
+                buf_printf(&cmd->text, "; warning: " BYTES_FMT ": %s", BYTES_ARG(f->name), problem);
+            warnings += problem != NULL;
+        }
+    }
+}
+
 static void warn_of_missing_bus(struct cmd_txn *cmd, const struct apply *request)
 {
     const char *problem = gateway_bus_problem(&cmd->control->context.catalog);
@@ -389,6 +404,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         warn_of_omitted_data(cmd, request);
         warn_of_references(cmd, request);
         warn_of_protocols(cmd, request);
+        warn_of_escaped_refs(cmd, &d.request);
         warn_of_twins(cmd, &d.request);
         warn_of_constraints(cmd, &d.request);
         warn_of_missing_bus(cmd, &d.request);
