@@ -119,7 +119,8 @@ def a_deploy_checks_compatibility(cluster):
 def references_of_schemas_are_resolved(cluster):
     """A deploy is refused if a $ref leads nowhere, or is escaped so that it would check nothing."""
     for key, side in ("functions", "input"), ("functions", "output"), ("queues", "input"):
-        for schema, text in (({"$ref": "#/missing"}, '"#/missing" cannot be resolved'), ({"items": {"$ref": "a.json"}}, "nothing is fetched"),
+        for schema, text in (({"$ref": "#/missing"}, '"#/missing" cannot be resolved'),
+                             ({"items": {"$ref": "a.json"}}, "nothing is fetched"),
                              ({"$defs": {"unused": {"$ref": "#missing"}}}, "cannot be resolved"),
                              ({"$$ref": "#/$$defs/n", "$defs": {"n": {}}}, "write $ref")):
             expect_in(repr(schema), text, deploy(cluster, one={key: {"check": {"path": "/", side: schema}}}))

@@ -244,7 +244,7 @@ def main() -> int:
     with GatewayLab() as lab:
         return story(*on(lab, a_job_has_a_result_on_every_host, keys_delays_and_topics, failures_end_as_dead_letters,
                          bad_requests_get_their_own_status, queues_and_results_belong_to_their_stack, a_stack_evicts_only_its_own_results,
-                         asynchronous_calls_end, results_expire, a_stopped_worker_returns_its_job,
+                         asynchronous_calls_end, a_stopped_worker_returns_its_job, results_expire,
                          growing_the_bus_keeps_jobs_and_results, jobs_outlast_their_release))
 
 

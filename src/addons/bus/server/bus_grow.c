@@ -145,7 +145,7 @@ static bool is_valid_file_name(struct bytes name)
     return subject_is_stream(own ? bytes_of(name.data + 1, name.len - 1) : name);
 }
 
-/* Calls `act` for each stream, until one call fails. Omits the cache, which the new servers create by themselves. */
+/* Calls `act` for each stream, until one call fails. Omits the cache, which the new servers create automatically. */
 static int for_each_stream(struct grow *g,
                            int (*act)(struct grow *g, const char *name, const json_t *config))
 {
