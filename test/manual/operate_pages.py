@@ -21,6 +21,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 print("listening", flush=True)
 http.server.ThreadingHTTPServer(("", 8099), Handler).serve_forever()
 """
+NEW_BOOT_ID = """[Unit]
+DefaultDependencies=no
+Before=sysinit.target
+[Service]
+Type=oneshot
+ExecStart=sh -c 'cd /proc/sys/kernel/random && cat uuid > /run/boot_id && mount --bind /run/boot_id boot_id'
+[Install]
+WantedBy=sysinit.target
+"""
 PSQL = "kith exec shop-db -- psql -U postgres -c '%s'"
 
 
@@ -29,6 +38,11 @@ def follow_reference(page, name):
     reference = Page(page.lab, "docs/reference/" + name)
     reference.terminal, reference.replacements = page.terminal, page.replacements
     return reference
+
+
+def without_memory_limits(compose):
+    """The lab's hosts may lack the memory controller."""
+    return re.sub(r" +mem_limit.*\n", "", compose)
 
 
 def on_first_host(page, lab):
@@ -50,8 +64,7 @@ def alerting(page, lab):
     page.replacements["0eed"] = page.query("alerts")[0]["id"][:4]
     page.run("kith alerts rules --file")
     page.inline("kith alerts silences", shows="planned maintenance")
-    print(page.do("cat rules.yml"))
-    page.do("cat >> rules.yml", page.block("slow-checks"))
+    page.terminal.write("rules.yml", page.do("cat rules.yml").replace("rules: []\n", page.block("slow-checks")))
     page.until(None)
     page.await_output("kith alerts rules", "slow-checks")
     page.await_output("kith alerts test phone", "accepted")
@@ -159,6 +172,21 @@ def postgres(page, lab):
     page.run("kith exec", retry_s=90)
 
 
+@scenario("docs/guides/operate/production-checklist.md")
+def production_checklist(page, lab):
+    page.varying = (HOST_NAMES,)
+    lab.provide_images("example/web:1")
+    lab.provide_postgres()
+    page.do("kith backups init && kith secret set db-password", "secret")
+    compose = page.block("services:")
+    enter(page, "shop", compose)
+    page.do("kith deploy --dry-run")
+    deploy(page, "shop", without_memory_limits(compose))
+    page.do("kith backups run shop-db")
+    page.run("kith debug exposure", retry_s=60)
+    page.await_output("kith volumes", " by ")
+
+
 @scenario("docs/guides/operate/dashboard.md")
 def dashboard(page, lab):
     tunnel = page.start("kith dashboard").await_output("Ctrl-C")
@@ -212,6 +240,8 @@ def reboots(page, lab):
     deploy(page, "shop", compose.replace("data: {copies: 1}", "{}"))
     page.run("kith host reboot --all --dry-run")
     deploy(page, "shop", compose)
+    for host in lab.servers:  # They share one kernel, whose boot id tells kithd whether its host has rebooted.
+        host.do("cat > /etc/systemd/system/boot-id.service && systemctl enable boot-id", NEW_BOOT_ID)
     done, booted = threading.Event(), []
     thread = threading.Thread(target=boot_exited_hosts, args=(lab, done, booted))
     thread.start()
@@ -239,13 +269,14 @@ def forecasting(page, lab):
 
 @scenario("docs/guides/operate/monitoring.md")
 def monitoring(page, lab):
-    page.varying = (HOST_NAMES, "CPU", "MEMORY")
+    page.varying = (HOST_NAMES, "INSTANCES")
     lab.provide_images("example/web:1")
     lab.provide_nats(lab.host("a"))
     lab.host("a").do("echo 'messages: on' >> /etc/kith/kithd.yaml && systemctl restart kithd")
     on_first_host(page, lab)
     page.await_output("kith bus queue create mail", "")
     deploy(page, "shop", page.block("sla:"))
+    page.await_output("kith metrics report | grep -c '%.*%.*%.*%'", "1", 120)
     for start in ("kith top", "kith metrics plot", "kith metrics report"):
         page.run(start, retry_s=90)
     for text in re.findall(r"\| `(kith [^`]*)` \|", page.text):
@@ -267,7 +298,7 @@ def memory_and_disk(page, lab):
     compose = page.block("services:")
     enter(page, "shop", compose)
     page.do("kith deploy --dry-run")
-    compose = re.sub(r" +mem_limit.*\n", "", compose)  # the lab's hosts may lack the memory controller
+    compose = without_memory_limits(compose)
     deploy(page, "shop", compose)
     page.do("kith exec shop-media -- busybox dd if=/dev/urandom of=/uploads/large bs=1M count=12")
     page.run("kith status", status=1, retry_s=60)
