@@ -74,7 +74,7 @@ uint64_t trend_disk_time_to_full(struct disk_trend *t, const struct history *h, 
 #define MEMORY_PARTS      4u  /* of a window; each has one trough */
 #define MEMORY_REFITS     32u /* how often a window is read within its own length */
 #define MEMORY_LOOKBACK   8u  /* how many lengths before a window are searched for a peak */
-#define MEMORY_HORIZON    5u  /* a window is extrapolated by this fraction of its length */
+#define MEMORY_NEAR       0.9 /* the share of the limit at which a leak is announced */
 #define MEMORY_RISE_MIN   0.4 /* from each trough to the next, relative to the average */
 #define MEMORY_RATE_KEPT  0.6 /* the last rise, relative to the first */
 
@@ -152,8 +152,8 @@ uint64_t trend_memory_time_to_full(struct memory_trend *t, const struct history 
         uint64_t left_s = seconds_to_use_up(
             peak < m->limit_bytes ? (double)(m->limit_bytes - peak) : 0, w->bytes_per_s);
         /* A known leak may be further from the limit, so that its alert does not flap. */
-        uint64_t horizon_s = t->leaking ? span_s : span_s / MEMORY_HORIZON;
-        if (peak > w->earlier_peak_bytes && left_s < horizon_s && left_s < soonest_s)
+        bool is_near = t->leaking || (double)peak >= MEMORY_NEAR * (double)m->limit_bytes;
+        if (is_near && peak > w->earlier_peak_bytes && left_s < span_s && left_s < soonest_s)
             soonest_s = left_s;
     }
     t->leaking = soonest_s < TREND_MAX_S;

@@ -11,10 +11,8 @@
  *   - The troughs have risen throughout. Those of a garbage-collected heap stay level, and a single step is no trend.
  *   - The rise is not slowing down, as that of a warming cache does.
  *   - The usage is higher than it was before the window, so this is not one tooth of a slower saw.
- *   - At that rate the peaks reach the limit within a fifth of the window's length. A young cache grows just like a
- *     leak, so a longer extrapolation would be a guess.
- *
- * A cache that fills at a constant rate until it is close to the limit cannot be told from a leak.
+ *   - The peaks have reached 90 % of the limit, and at that rate reach the limit within the window's length. A cache
+ *     can fill at a constant rate until the moment it is full, so an earlier warning would be a guess.
  */
 #include "metrics/store/history.h"
 

@@ -66,6 +66,7 @@ struct replay {
 struct outcome { /* in seconds after the start; 0: never */
     uint64_t warned_s, killed_s;
     unsigned warnings;
+    bool killed_by_jump; /* of more than a tenth of the limit, which no trend predicts */
 };
 
 static struct replay begin_replay(void)
@@ -95,7 +96,10 @@ static struct outcome run_process(struct replay *r, const struct trace *trace, u
     bool was_firing = false;
     for (m.age_s = step_s; m.age_s < length_s && !ret.killed_s; m.age_s += step_s) {
         r->now_s += step_s;
+        uint64_t before = m.used_bytes;
         m.used_bytes = trace->bytes[m.age_s * SAMPLES / length_s];
+        ret.killed_by_jump =
+            m.used_bytes >= limit_bytes && m.used_bytes > before + limit_bytes / 10;
         bool firing = trend_memory_time_to_full(&t, r->history, &m, r->now_s) / 1000000 < 3 * DAY_S;
         history_add(r->history, r->now_s,
                     &(struct history_point){.series = m.series, .value = m.used_bytes}, 1);
@@ -122,51 +126,53 @@ static bool read_trace(FILE *file, struct trace *ret)
     return true;
 }
 
-/* A leak needs a warning while a hundredth of the process's life is left. The others need none. */
-static bool is_judged_rightly(const struct trace *trace, uint64_t length_s, unsigned limit_percent)
+/* A leak needs a warning while a twentieth of the process's life is left, and the others need none. Returns false if
+ * the replay says nothing, because a sudden allocation has killed the process before its leak did. */
+static bool judge(const struct trace *trace, uint64_t length_s, unsigned limit_percent)
 {
     struct replay r = begin_replay();
     struct outcome o = run_process(&r, trace, length_s, trace->peak * limit_percent / 100);
-    uint64_t notice_s = o.warned_s && o.killed_s ? o.killed_s - o.warned_s : 0;
-    bool right = limit_percent > 100 ? !o.warnings : notice_s && notice_s >= o.killed_s / 100;
     end_replay(&r);
     printf(
-        "%-5s %-16s %4u h, limit %3u %% of the peak: %u warnings, the first at %7u s, killed at %7u s\n",
-        right ? "ok" : "WRONG", trace->name, (unsigned)(length_s / HOUR_S), limit_percent,
-        o.warnings, (unsigned)o.warned_s, (unsigned)o.killed_s);
-    return right;
+        "%-16s %4u h, limit %3u %% of the peak: %u warnings, the first at %7u s, killed at %7u s%s\n",
+        trace->name, (unsigned)(length_s / HOUR_S), limit_percent, o.warnings, (unsigned)o.warned_s,
+        (unsigned)o.killed_s, o.killed_by_jump ? " by a jump" : "");
+    if (limit_percent > 100)
+        assert_int_equal(o.warnings, 0);
+    else if (!o.killed_by_jump)
+        assert_in_range(o.warned_s, 1, o.killed_s - o.killed_s / 20);
+    return !o.killed_by_jump;
 }
 
-/* Some replays cannot be judged rightly. At the tightest ample limit, a cache or heap warms up steadily to 87 % of it.
- * At the tightest fatal limit, a brief spike of PostgreSQL reaches it long before the leak does. */
-static void replay_set(const char *path, unsigned false_alarms_max, unsigned missed_max)
+/* Returns the number of replays that say nothing. */
+static unsigned replay_set(const char *path)
 {
     static const uint64_t lengths_s[] = {HOUR_S, 8 * HOUR_S, 3 * DAY_S, 28 * DAY_S};
     static const unsigned fatal_percent[] = {70, 85, 99}, ample_percent[] = {115, 130, 200};
     FILE *file = fopen(path, "r");
-    unsigned traces = 0, false_alarms = 0, missed = 0;
+    unsigned traces = 0, jumps = 0;
     assert_non_null(file);
     for (struct trace trace; read_trace(file, &trace); traces++) {
-        bool leaks = strstr(trace.name, "leak") != NULL;
-        const unsigned *percent = leaks ? fatal_percent : ample_percent;
+        const unsigned *percent = strstr(trace.name, "leak") ? fatal_percent : ample_percent;
         for (size_t i = 0; i < sizeof lengths_s / sizeof *lengths_s; i++) {
-            *(leaks ? &missed : &false_alarms) +=
-                !is_judged_rightly(&trace, lengths_s[i], percent[0]);
-            assert_true(is_judged_rightly(&trace, lengths_s[i], percent[1]));
-            assert_true(is_judged_rightly(&trace, lengths_s[i], percent[2]));
+            for (size_t k = 0; k < sizeof fatal_percent / sizeof *fatal_percent; k++)
+                jumps += !judge(&trace, lengths_s[i], percent[k]);
         }
     }
     fclose(file);
     assert_int_equal(traces, 8);
-    assert_in_range(false_alarms, 0, false_alarms_max);
-    assert_in_range(missed, 0, missed_max);
+    return jumps;
 }
+
+#define TRACES KITH_SOURCE_ROOT "/test/unit/daemon/metrics/memory_traces/"
 
 static void only_recorded_leaks_are_announced(void **unused)
 {
     (void)unused;
-    replay_set(KITH_SOURCE_ROOT "/test/unit/daemon/metrics/memory_traces/tuning.txt", 3, 3);
-    replay_set(KITH_SOURCE_ROOT "/test/unit/daemon/metrics/memory_traces/holdout.txt", 5, 0);
+    /* At the tightest limit, a worker of PostgreSQL's autovacuum can reach it long before the leak does. */
+    assert_int_equal(replay_set(TRACES "tuning.txt"), 3);
+    assert_int_equal(replay_set(TRACES "second_tuning.txt"), 0);
+    assert_int_equal(replay_set(TRACES "holdout.txt"), 3);
 }
 
 /* Stays at `from` until sample `begin`, and then grows by `rise` with each. */

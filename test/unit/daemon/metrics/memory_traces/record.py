@@ -11,7 +11,7 @@ so a busy machine records the same trace, only more slowly.
     cache     random keys fill a bounded LRU cache, or PostgreSQL's shared buffers
     sawtooth  requests leave garbage that only a full collection frees
 
-The forecaster was developed with the set `tuning`. The set `holdout` was first replayed after that.
+The forecaster was developed with the two tuning sets. The set `holdout` was first replayed after that.
 """
 import argparse
 import glob
@@ -47,7 +47,8 @@ class Load:
 
 SETS = {
     "tuning": Load(seed=1, requests=2, rows=400, leaked=200, entries=250, keys=400, sessions=30, buffers_mb=32, connections=4),
-    "holdout": Load(seed=2, requests=3, rows=250, leaked=70, entries=500, keys=1500, sessions=60, buffers_mb=48, connections=6),
+    "second_tuning": Load(seed=2, requests=3, rows=250, leaked=70, entries=500, keys=1500, sessions=60, buffers_mb=48, connections=6),
+    "holdout": Load(seed=3, requests=4, rows=300, leaked=120, entries=400, keys=900, sessions=45, buffers_mb=64, connections=5),
 }
 
 NODE = """
