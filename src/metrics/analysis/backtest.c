@@ -32,12 +32,16 @@ struct get_history backtest_query(const struct backtest *b, int64_t from_ms, str
         {"service", "latency_p95"},    {"service", METRIC_STARTING}};
     enum { METRICS = sizeof(metrics) / sizeof(metrics[0]) };
     struct bytes *series = arena_array(mem, METRICS, sizeof(*series));
+    uint32_t n = 0;
 
-    for (size_t i = 0; i < METRICS; i++)
-        series[i] = bytes_str(arena_printf(mem, "%s/" BYTES_FMT "/%s", metrics[i][0],
-                                           BYTES_ARG(b->spec->name), metrics[i][1]));
+    if (b->scale.metric == SCALE_BY_QUEUE)
+        series[n++] =
+            bytes_str(arena_printf(mem, "service/" BYTES_FMT "/demand", BYTES_ARG(b->spec->name)));
+    for (size_t i = 0; i < METRICS && b->scale.metric != SCALE_BY_QUEUE; i++)
+        series[n++] = bytes_str(arena_printf(mem, "%s/" BYTES_FMT "/%s", metrics[i][0],
+                                             BYTES_ARG(b->spec->name), metrics[i][1]));
     return (struct get_history){.series = series,
-                                .series_n = METRICS,
+                                .series_n = n,
                                 .from_ms = from_ms,
                                 .step_ms = b->step_ms ? b->step_ms : MINUTE_MS};
 }
@@ -128,6 +132,20 @@ static void add_load(struct backtest *b, const struct history_values *h, struct 
     }
 }
 
+/* The history has no series of a queue's jobs, but it has the load that the autoscaler saw. Each host that recorded it
+ * saw the whole load, so the hosts do not add up. */
+static void add_queue_load(struct backtest *b, const struct history_values *h)
+{
+    const struct history_values_series *demand = &h->series[0];
+
+    for (uint32_t step = 0; step < demand->values_n; step++) {
+        int64_t at = (h->from_ms - b->from_ms) / b->step_ms + step;
+
+        if (at >= 0 && at < b->steps && demand->values[step] > b->busy[at])
+            b->busy[at] = demand->values[step];
+    }
+}
+
 void backtest_add_host(struct backtest *b, const struct history_values *response, struct arena *mem)
 {
     if (!response->series_n || !response->steps)
@@ -139,7 +157,11 @@ void backtest_add_host(struct backtest *b, const struct history_values *response
         b->busy = arena_array(mem, b->steps, sizeof(*b->busy));
         b->slow = arena_array(mem, b->steps, sizeof(*b->slow));
     }
-    if (response->step_ms == b->step_ms)
+    if (response->step_ms != b->step_ms)
+        return;
+    if (b->scale.metric == SCALE_BY_QUEUE)
+        add_queue_load(b, response);
+    else
         add_load(b, response, mem);
 }
 

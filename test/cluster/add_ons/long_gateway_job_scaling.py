@@ -1,8 +1,7 @@
 #!/usr/bin/python3
 """Workers follow their queue. The times are printed: each should be below 30 s.
 
-The autoscaler waits for minutes before it shrinks a service, which its unit test covers. Here `kith scale` and a lower
-`max` shrink it.
+`kith scale` and a lower `max` shrink the service. With KITH_WHOLE=1 the autoscaler does too, which takes a quarter of an hour.
 """
 import os
 import sys
@@ -51,9 +50,25 @@ def capacity_follows_the_queue(lab: GatewayLab) -> None:
     print("%d jobs, %d duplicates" % (len(ids), len(lab.take_seen("shop-web")) - len(ids)))
 
 
+def the_autoscaler_shrinks_to_zero(lab: GatewayLab) -> None:
+    """One job at a time needs fewer workers, and none needs no worker. The next job starts one."""
+    client, ids = lab.client("shop-web"), []
+    deadline = time.monotonic() + 600
+    while len(lab.instances("shop-worker")) > 2 and time.monotonic() < deadline:
+        ids.append(submit(client, "/queue/mail", {"n": len(ids), "sleep": 5}))
+        expect("the result", await_result(client, ids[-1], 120).status, 200)
+    expect("the workers under a light load", len(lab.instances("shop-worker")), 2)
+    print("%d jobs while it shrank, %d duplicates" % (len(ids), len(lab.take_seen("shop-web")) - len(ids)))
+    scaled, fixed = lab.peers[0].ask("scale", "backtest", "shop-worker", "--since", "1h")
+    expect("the backtest", (scaled["most"], fixed["most"], fixed["short_minutes"] > 0), (4, 2, True))
+    wait("no worker", lambda: not lab.instances("shop-worker"), 900, 5)
+    [id_] = enqueue(lab, 1, 0, 1, "a job after the idle timeout")
+    expect("its result", await_result(client, id_).status, 200)
+
+
 def main() -> int:
     with GatewayLab() as lab:
-        return story(*on(lab, capacity_follows_the_queue))
+        return story(*on(lab, capacity_follows_the_queue, *[the_autoscaler_shrinks_to_zero] * bool(os.environ.get("KITH_WHOLE"))))
 
 
 if __name__ == "__main__":

@@ -69,6 +69,10 @@ static int find_spec(struct kith *k, struct backtest *b, struct arena *mem)
 
     if (!all || !all->services_n || !all->services[0].spec)
         return all || status == KITH_DONE ? kith_failed("there is no service %s", word) : status;
+    if (file.count && file.specs[0].scale.metric == SCALE_BY_QUEUE &&
+        all->services[0].spec->scale.metric != SCALE_BY_QUEUE)
+        return kith_failed("the load of a queue is recorded only while its service scales by it: "
+                           "deploy `by: queue` first, with `min` and `max` at the present count");
     backtest_init(b, file.count ? &file.specs[0] : all->services[0].spec, all->services[0].count);
     return KITH_DONE;
 }
