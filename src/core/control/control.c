@@ -30,6 +30,7 @@
 #include "core/control/host/preflight.h"
 #include "core/control/host/pressure_metrics.h"
 #include "core/control/host/rebind.h"
+#include "core/control/network/inbound_ports.h"
 #include "core/control/network/path_report.h"
 #include "core/control/network/silent_hosts.h"
 #include "core/control/network/traffic_meter.h"
@@ -177,7 +178,9 @@ static void load_rows(struct control *c, struct turn *t)
 static void update_ingress(struct control *c, struct turn *t)
 {
     ingress_tick(&c->ingress, &c->endpoints, &c->context, t, &c->mesh_report.status,
-                 path_report_is_cut_off(&c->context, t));
+                 path_report_is_cut_off(&c->context, t),
+                 inbound_ports_is_ingress_closed(c->alerts.inputs.samples,
+                                                 c->alerts.inputs.samples_n, t->state));
 }
 
 static void update_mesh(struct control *c, struct turn *t)

@@ -18,15 +18,16 @@ struct firewall_watch { /* valid when zeroed */
     bool subscribed;
     struct netlink changes;
     kith_time due_us;
-    struct buf ports;  /* of the last check, as uint16_t */
-    struct buf closed; /* its result, as text */
+    struct buf ports;        /* of the last check, as uint16_t */
+    struct buf closed;       /* its result, as text */
+    struct buf closed_ports; /* and as uint16_t */
 };
 
 void firewall_watch_deinit(struct firewall_watch *w);
 
-/* `ports` are TCP ports. Returns whether any is closed, and then sets *ret, in `mem`. It waits for the firewall's
- * program. If that fails, the previous result stays. */
-bool firewall_watch_update(struct firewall_watch *w, const uint16_t *ports, uint32_t ports_n,
-                           struct metric_value *ret, struct arena *mem);
+/* `ports` are TCP ports. If any is closed, it writes a metric for the alert and one for each such port to `ret`, in
+ * `mem`. Returns their number. It waits for the firewall's program. If that fails, the previous result stays. */
+uint32_t firewall_watch_update(struct firewall_watch *w, const uint16_t *ports, uint32_t ports_n,
+                               struct metric_value *ret, struct arena *mem);
 
 #endif

@@ -128,7 +128,7 @@ static void prepare_measure_event(struct recorder *r, const struct effect_metric
     struct event_measure *m = &next->event.measure;
     struct metric_value *metrics =
         arena_array(&next->mem,
-                    r->points_n + 3 + r->outlooks_n + DEMAND_WATCH_MAX +
+                    r->points_n + 3 + e->inbound_ports_n + r->outlooks_n + DEMAND_WATCH_MAX +
                         (e->anomaly_series_n > 0 ? ANOMALY_WATCH_MAX : 0) +
                         (e->recommend_series_n > 0 ? NEEDS_MAX : 0),
                     sizeof *metrics);

@@ -368,21 +368,24 @@ bool host_firewall_is_installed(struct arena *mem)
     return system_tool_find("ufw", mem) || system_tool_find("firewall-cmd", mem);
 }
 
-bool host_firewall_find_closed(struct buf *ret, const uint16_t *ports, uint32_t ports_n,
-                               struct buf *why)
+bool host_firewall_find_closed(struct buf *ret, struct buf *ret_ports, const uint16_t *ports,
+                               uint32_t ports_n, struct buf *why)
 {
     struct arena mem = {0};
     const char *status = read_ufw_status(&mem, why), *zone = read_default_zone(&mem);
     const char *zones = zone ? system_tool_run("firewall-cmd --list-all-zones", &mem, why) : "";
     bool ok = status && zones;
 
-    if (ok)
+    if (ok) {
         buf_reset(ret);
+        buf_reset(ret_ports);
+    }
     for (uint32_t i = 0; ok && i < ports_n; i++) {
         bool by_ufw = host_firewall_ufw_closes(status, ports[i]);
 
         if (!by_ufw && !(zone && host_firewall_zones_close(zones, zone, ports[i])))
             continue;
+        buf_append(ret_ports, &ports[i], sizeof(*ports));
         if (ret->len)
             buf_printf(ret, ", %u", ports[i]);
         else

@@ -32,10 +32,11 @@ void host_firewall_read_zones(struct host_firewall *f, const struct config *conf
 /* ---- closed ports ---- */
 
 bool host_firewall_is_installed(struct arena *mem);
-/* Replaces *ret by a description of the TCP ports that are certainly closed, which is empty if none is. A rule for some
- * sources or interfaces opens a port. Returns false with the reason in *why, and then leaves *ret as it is. */
-bool host_firewall_find_closed(struct buf *ret, const uint16_t *ports, uint32_t ports_n,
-                               struct buf *why);
+/* Replaces *ret by a description of the TCP ports that are certainly closed, which is empty if none is, and
+ * *ret_ports by their numbers, as uint16_t. A rule for some sources or interfaces opens a port. Returns false with the
+ * reason in *why, and then leaves both as they are. */
+bool host_firewall_find_closed(struct buf *ret, struct buf *ret_ports, const uint16_t *ports,
+                               uint32_t ports_n, struct buf *why);
 /* The same for one port, and the output of the commands above. */
 bool host_firewall_ufw_closes(const char *status, uint16_t port);
 bool host_firewall_zones_close(const char *zones, const char *default_zone, uint16_t port);

@@ -169,7 +169,8 @@ static void send_task(struct writer_step *s, struct effect_dns_task task)
         fail_pass(s, bytes_str(why), /* retry_s= */ 0);
 }
 
-/* It probes the failed addresses that have a record. Before the first read, that may be any of them. */
+/* It probes the failed addresses that have a record. Before the first read, that may be any of them. It does not
+ * probe its own, since that would bypass this host's firewall. */
 static void read_records(struct writer_step *s, struct bytes also_probed)
 {
     struct bytes *probes = arena_array(&s->mem, s->candidates.count, sizeof(*probes));
@@ -177,12 +178,14 @@ static void read_records(struct writer_step *s, struct bytes also_probed)
 
     for (uint32_t k = 0; k < s->candidates.count; k++) {
         struct bytes address = s->candidates.items[k].address;
+        const struct member *host = s->candidates.items[k].host;
 
         if (s->candidates.items[k].health != DNS_FAILED ||
             task.probes_n == EFFECT_DNS_TASK_PROBES_MAX_ITEMS ||
             !(dns_rows_find_record(&s->status, address) || bytes_equal(address, also_probed)))
             continue;
-        probes[task.probes_n++] = address;
+        if (!host || !ulid_equal(&host->id, &s->c->self))
+            probes[task.probes_n++] = address;
         (void)note_action(&s->w->pass, DNS_ACTION_READ, address);
     }
     send_task(s, task);

@@ -182,7 +182,7 @@ static void send_effect(struct ingress *in, struct turn *t, const struct effect_
 }
 
 void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
-                  const struct mesh_status *proxy, bool cut_off)
+                  const struct mesh_status *proxy, bool cut_off, bool firewalled)
 {
     const struct members *members = c->catalog.members;
     bool has_mesh = mesh_addresses_next(c->mesh_addrs, (struct bytes){0}).len > 0;
@@ -224,7 +224,7 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
     loaded_routes_report(c, t, e.listens ? proxy : NULL);
     report_serving(
         c, t,
-        e.listens && e.healthy && proxy->services_n &&
+        e.listens && e.healthy && !firewalled && proxy->services_n &&
             !bytes_starts(proxy->ingress_problem, bytes_str(INGRESS_PROBLEM_CLOSED_PORT)) &&
             (!proxy->problem.len || proxy->still_serving),
         &mem);

@@ -33,9 +33,10 @@ struct ingress {           /* A zeroed struct is valid. */
 
 /* Call after the stored rows are loaded. */
 void ingress_start(struct ingress *in, const struct context *c, bool has_flag);
-/* Call once a second. `cut_off` fails the health URL. Sets discovery.ingress_listening. */
+/* Call once a second. `cut_off` fails the health URL. `firewalled` only takes the host out of DNS failover,
+ * because a proxy on this host still reaches the ingress. Sets discovery.ingress_listening. */
 void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
-                  const struct mesh_status *proxy, bool cut_off);
+                  const struct mesh_status *proxy, bool cut_off, bool firewalled);
 
 /* Return the settings as stored, and with defaults filled in, respectively. Allocated in mem. */
 struct ingress_settings ingress_stored_settings(const struct state *state, struct arena *mem);

@@ -17,12 +17,12 @@ static bool listens_externally(const struct port_listeners *all, uint16_t port)
 }
 
 /* `uri` is SCHEME://HOST:PORT, perhaps with a path. Returns 0 if it has no port. */
-static uint16_t parse_port(struct bytes uri)
+static uint16_t parse_port(struct bytes uri, char separator)
 {
     size_t at = uri.len;
     uint16_t port = 0;
 
-    while (at > 0 && uri.data[at - 1] != ':')
+    while (at > 0 && uri.data[at - 1] != separator)
         at--;
     for (; at < uri.len && uri.data[at] >= '0' && uri.data[at] <= '9'; at++)
         port = (uint16_t)(10 * port + uri.data[at] - '0');
@@ -52,10 +52,30 @@ const uint16_t *inbound_ports_list(const struct context *c, const struct state *
     if (members_count(c->catalog.members) == 1 || c->network->plan.inbound_address)
         return ports; /* nobody connects, or only through the tunnel */
     for (size_t k = 0; k < roles_n; k++) {
-        uint16_t port = parse_port(member_uri(self, roles[k]));
+        uint16_t port = parse_port(member_uri(self, roles[k]), ':');
 
         if (listens_externally(listeners, port))
             ports[(*ret_n)++] = port;
     }
     return ports;
+}
+
+bool inbound_ports_is_ingress_closed(const struct metric_value *samples, uint32_t samples_n,
+                                     const struct state *state)
+{
+    struct arena mem = {0};
+    bool is_closed = false;
+
+    for (uint32_t k = 0; k < samples_n && !is_closed; k++) {
+        struct bytes series = samples[k].series;
+
+        if (!bytes_starts(series, bytes_str(INBOUND_PORTS_CLOSED)))
+            continue;
+        struct ingress_settings ingress = ingress_effective_settings(state, &mem);
+        uint16_t port = parse_port(series, '/');
+
+        is_closed = port == ingress.http_port || port == ingress.https_port;
+    }
+    arena_deinit(&mem);
+    return is_closed;
 }

@@ -421,6 +421,31 @@ static void only_a_closed_port_ends_serving(void **state)
     world_free(w);
 }
 
+static void report_closed_port(struct world *w, unsigned host, const char *series)
+{
+    struct metric_value closed = {.series = bytes_str(series), .value = 1000};
+    struct turn t = world_begin(&w->nodes[host]);
+
+    control_on_measurements(w->nodes[host].control, &t,
+                            &(struct event_measure){.metrics = &closed, .metrics_n = 1});
+    world_finish(&w->nodes[host], &t);
+}
+
+/* The writer's own probe of its address would pass. */
+static void a_firewall_that_closes_the_ingress_ends_serving(void **state)
+{
+    struct world *w = start_following(3);
+    unsigned writer = provider.last_host;
+
+    (void)state;
+    provider.serving = THREE;
+    report_closed_port(w, writer, "kith/closed_port/80");
+    world_until(w, provider.records == (THREE & ~HOST(writer)), FAILOVER);
+    report_closed_port(w, writer, "kith/closed_port/5484");
+    world_until(w, provider.records == THREE, FAILOVER);
+    world_free(w);
+}
+
 static void a_host_that_cannot_reach_the_provider_passes_the_turn(void **state)
 {
     struct world *w = start_following(3);
@@ -641,6 +666,7 @@ int main(void)
         cmocka_unit_test(a_record_that_was_not_read_yet_is_probed_too),
         cmocka_unit_test(a_forgotten_host_loses_its_record),
         cmocka_unit_test(only_a_closed_port_ends_serving),
+        cmocka_unit_test(a_firewall_that_closes_the_ingress_ends_serving),
         cmocka_unit_test(a_host_that_cannot_reach_the_provider_passes_the_turn),
         cmocka_unit_test(failures_are_retried_less_and_less_often),
         cmocka_unit_test(a_long_retry_after_holds_although_clocks_differ),
