@@ -18,15 +18,19 @@ static const struct schema_choice conditions[] = {{"crash-loop", HEAL_TRIGGER_CR
 #define WHEN_ALERT    "alert "
 #define STEPS_EXAMPLE "steps: [{do: restart, within: 1m}, {do: move}]"
 
-static const struct schema_choice actions[] = {
-    {"restart", HEAL_ACTION_RESTART, false}, {"move", HEAL_ACTION_MOVE, false},
-    {"rest", HEAL_ACTION_QUARANTINE, false}, {"fresh", HEAL_ACTION_RESTART_EMPTY, false},
-    {"clean", HEAL_ACTION_CLEAN, false},     {"hook", HEAL_ACTION_HOOK, false},
-    {"spare", HEAL_ACTION_USE_SPARE, false}, {NULL, 0, false}};
+static const struct schema_choice actions[] = {{"restart", HEAL_ACTION_RESTART, false},
+                                               {"move", HEAL_ACTION_MOVE, false},
+                                               {"rest", HEAL_ACTION_QUARANTINE, false},
+                                               {"fresh", HEAL_ACTION_RESTART_EMPTY, false},
+                                               {"clean", HEAL_ACTION_CLEAN, false},
+                                               {"hook", HEAL_ACTION_HOOK, false},
+                                               {"spare", HEAL_ACTION_USE_SPARE, false},
+                                               {"drain", HEAL_ACTION_DRAIN, false},
+                                               {NULL, 0, false}};
 
 static const struct schema_key step_keys[] = {
     {.name = "do",
-     .example = "do: restart, move, fresh, rest, clean, hook or spare",
+     .example = "do: restart, move, fresh, rest, clean, hook, spare or drain",
      .type = SCHEMA_CHOICE,
      .choices = actions,
      .required = true,

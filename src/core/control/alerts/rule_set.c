@@ -226,6 +226,15 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("{subject} has no path, directly or through the tunnel, to"),
      .advice = TEXT("One host of each pair must be reachable. Open or forward that UDP port and "
                     "set `advertise` to the public address, or connect the hosts with a VPN.")},
+    {.name = TEXT("containers-cut-off"),
+     .series = TEXT("kith/cut_off"),
+     .condition = TEXT("kith/cut_off > 0 for 10s"),
+     .for_ms = 10 * 1000,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the containers of {subject} reach no other host"),
+     .advice = TEXT(
+         "`kith status` names what blocks them. Until that is fixed, `kith host drain {subject}` "
+         "moves its services away. After `kith cluster heal on`, Kith does that itself.")},
     {.name = TEXT("mesh-blocked"),
      .series = TEXT("kith/mesh_blocked"),
      .condition = TEXT("kith/mesh_blocked > 0"),

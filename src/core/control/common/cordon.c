@@ -39,6 +39,19 @@ bool drains_set(struct drains *d, const struct ulid *node, bool on)
     return true;
 }
 
+struct relocation_row drains_read_row(const struct state *state, const struct ulid *node)
+{
+    struct arena mem = {0};
+    const char *key = arena_printf(&mem, DRAINED_PREFIX "%s", ulid_text(node).s);
+    const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(key));
+    struct relocation_row drain;
+    struct wire_error err;
+    bool found = row && !relocation_row_decode(&drain, row->value, &mem, &err);
+
+    arena_deinit(&mem);
+    return found ? drain : (struct relocation_row){0};
+}
+
 /* ---- quarantined hosts ---- */
 
 void quarantines_deinit(struct quarantines *q)

@@ -2,6 +2,7 @@
 #define KITH_CONTROL_CORDON_H
 /* The hosts that placement avoids, as this host has read them from their rows (core/state/cordon_rows.h). */
 #include "core/state/state.h"
+#include "core/wire/gen/service.h"
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"
 
@@ -20,6 +21,8 @@ void drains_deinit(struct drains *d);
 /* Returns true if the set changed. */
 bool drains_set(struct drains *d, const struct ulid *node, bool on);
 bool drains_has(const struct drains *d, const struct ulid *node);
+/* Returns the command that has drained the host, and its time. Both are zero if the host is not drained. */
+struct relocation_row drains_read_row(const struct state *state, const struct ulid *node);
 
 /* ---- quarantined hosts ---- */
 

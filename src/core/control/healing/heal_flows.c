@@ -57,6 +57,9 @@ static const struct heal_step no_capacity_steps[] = {
     {.action = HEAL_ACTION_USE_SPARE, .timeout_ms = 2 * MINUTE_MS},
     {.action = HEAL_ACTION_HOOK, .timeout_ms = 15 * MINUTE_MS},
 };
+/* Only a person can open the firewall, so the alert lasts. */
+static const struct heal_step cut_off_steps[] = {
+    {.action = HEAL_ACTION_DRAIN, .timeout_ms = 30 * MINUTE_MS}};
 #define ALERT(rule_name) .trigger = HEAL_TRIGGER_ALERT, .rule = TEXT(rule_name)
 
 /* Each workflow may run `budget` steps an hour in the whole cluster. */
@@ -114,6 +117,11 @@ static const struct heal_flow builtin_flows[] = {
     {.name = TEXT("no-room"),
      ALERT("no-room"),
      STEPS(no_capacity_steps),
+     .budget = 4,
+     .window_ms = HOUR_MS},
+    {.name = TEXT("cut-off"),
+     ALERT("containers-cut-off"),
+     STEPS(cut_off_steps),
      .budget = 4,
      .window_ms = HOUR_MS},
 };

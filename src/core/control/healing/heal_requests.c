@@ -15,8 +15,7 @@
 
 static const char *get_action_name(uint32_t action)
 {
-    return action <= HEAL_ACTION_USE_SPARE ? heal_action_name((enum heal_action)action)
-                                           : "something";
+    return action <= HEAL_ACTION_DRAIN ? heal_action_name((enum heal_action)action) : "something";
 }
 
 /* Formats one line per step, such as "after 20s: restart: web/0 restarts on h2". Omits the steps of earlier

@@ -137,6 +137,16 @@ static bool is_spare(const struct context *c, const struct member *m)
     return tagged && m->state == MEMBER_STATE_ALIVE && drains_has(&c->drains, &m->id);
 }
 
+static void submit_host_command(const struct healing_deps *deps, struct turn *t,
+                                enum command_kind kind, const struct ulid *node,
+                                struct heal_attempt *ret, struct arena *mem)
+{
+    struct change request = {.kind = kind,
+                             .node = bytes_str(arena_printf(mem, "%s", ulid_text(node).s))};
+
+    submit_command(deps, t, &request, ret, mem);
+}
+
 static void activate_spare(const struct healing_deps *deps, struct turn *t,
                            struct heal_attempt *ret, struct arena *mem)
 {
@@ -149,10 +159,56 @@ static void activate_spare(const struct healing_deps *deps, struct turn *t,
         refuse_step(ret, "there is no spare host: one that is drained and has a tag " SPARE_TAG);
         return;
     }
-    struct change request = {.kind = COMMAND_KIND_UNDRAIN,
-                             .node = bytes_str(arena_printf(mem, "%s", ulid_text(&m->id).s))};
+    submit_host_command(deps, t, COMMAND_KIND_UNDRAIN, &m->id, ret, mem);
+}
 
-    submit_command(deps, t, &request, ret, mem);
+static bool has_other_usable_host(const struct context *c, const struct ulid *node)
+{
+    const struct members *members = c->catalog.members;
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (m->state == MEMBER_STATE_ALIVE && !ulid_equal(&m->id, node) &&
+            !drains_has(&c->drains, &m->id))
+            return true;
+    }
+    return false;
+}
+
+/* The command and the attempt have the time of one turn. Any later `drain` replaces the row. */
+static bool has_drained(const struct state *state, const struct heal_row *problem)
+{
+    int64_t at_ms = drains_read_row(state, &problem->node).at_ms;
+
+    for (uint32_t k = 0; k < problem->attempts_n; k++) {
+        const struct heal_attempt *a = &problem->attempts[k];
+
+        if (a->action == HEAL_ACTION_DRAIN && !a->refused && a->at_ms == at_ms)
+            return true;
+    }
+    return false;
+}
+
+static void drain_host(const struct healing_deps *deps, struct turn *t,
+                       const struct heal_row *problem, struct heal_attempt *ret, struct arena *mem)
+{
+    const struct context *c = deps->context;
+
+    if (ulid_is_zero(&problem->node))
+        refuse_step(ret, "it concerns no single host");
+    else if (drains_has(&c->drains, &problem->node) && !has_drained(t->state, problem))
+        refuse_step(ret, "the host is drained already");
+    else if (!has_other_usable_host(c, &problem->node))
+        refuse_step(ret, "no other host could take its instances");
+    else
+        submit_host_command(deps, t, COMMAND_KIND_DRAIN, &problem->node, ret, mem);
+}
+
+void heal_steps_revert(const struct healing_deps *deps, struct turn *t,
+                       const struct heal_row *problem, struct arena *mem)
+{
+    if (has_drained(t->state, problem))
+        submit_host_command(deps, t, COMMAND_KIND_UNDRAIN, &problem->node,
+                            &(struct heal_attempt){0}, mem);
 }
 
 /* Runs the step in a helper program on this host, which reports its result when it exits. */
@@ -187,6 +243,9 @@ void heal_step_run(const struct healing_deps *deps, struct turn *t, const struct
         return;
     case HEAL_ACTION_USE_SPARE:
         activate_spare(deps, t, ret, mem);
+        return;
+    case HEAL_ACTION_DRAIN:
+        drain_host(deps, t, problem, ret, mem);
         return;
     case HEAL_ACTION_CLEAN:
     case HEAL_ACTION_HOOK:

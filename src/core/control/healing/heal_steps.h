@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_HEAL_STEPS_H
 #define KITH_CONTROL_HEAL_STEPS_H
 /*
- * Executes one step of an auto-remediation workflow (heal_flows.h). Restarts, moves and undrains are submitted as
+ * Executes one step of an auto-remediation workflow (heal_flows.h). Restarts, moves and drains are submitted as
  * ordinary commands, so they are validated like a user's and appear in `kith change ls`. If a step is refused, the
  * workflow continues with the next step.
  */
@@ -18,5 +18,9 @@ struct turn;
 void heal_step_run(const struct healing_deps *deps, struct turn *t, const struct heal_step *step,
                    const struct heal_row *problem, struct heal_attempt *ret, uint64_t *ret_step_id,
                    struct arena *mem);
+
+/* Call it when the problem is over. Undrains a host that a step has drained, unless somebody has drained it since. */
+void heal_steps_revert(const struct healing_deps *deps, struct turn *t,
+                       const struct heal_row *problem, struct arena *mem);
 
 #endif

@@ -84,6 +84,8 @@ static void run_steps(struct heal_pass *pass, struct heal *entry, const struct h
     }
     if (changed || next == HEAL_ROW_CHANGED)
         heal_row_write(pass->turn, entry);
+    if (entry->row.resolved_ms)
+        heal_steps_revert(pass->deps, pass->turn, &entry->row, &pass->mem);
 }
 
 void heal_advance(struct heal_pass *pass, const struct heal_target *target)
@@ -158,6 +160,7 @@ static void close_unwanted(struct heal_pass *pass)
         row->state = HEAL_STATE_SELF_RESOLVED;
         row->resolved_ms = pass->now_ms;
         heal_row_write(pass->turn, &pass->rows[k]);
+        heal_steps_revert(pass->deps, pass->turn, row, &pass->mem);
     }
 }
 

@@ -6,12 +6,13 @@
 
 #define FIXED_ONE 1000u /* metric values are in thousandths */
 
-enum series { TUNNEL, FORWARDING, MTU, NO_PATH, MESH_PORT, ADDRESS };
+enum series { TUNNEL, FORWARDING, MTU, NO_PATH, MESH_PORT, ADDRESS, CUT_OFF };
 
 static const char *const series_names[PATH_REPORT_SERIES] = {
     [TUNNEL] = "kith/tunnel_blocked",  [FORWARDING] = "kith/forwarding_blocked",
     [MTU] = "kith/mtu_too_large",      [NO_PATH] = "kith/no_path",
     [MESH_PORT] = "kith/mesh_blocked", [ADDRESS] = "kith/address_lost",
+    [CUT_OFF] = "kith/cut_off",
 };
 
 struct report {
@@ -74,6 +75,8 @@ uint32_t path_report_collect(struct metric_value ret[PATH_REPORT_SERIES], const 
     }
     if (n->status.address_lost)
         add_cause(&r, ADDRESS, bytes_str(c->host.bind));
+    if (path_report_is_cut_off(c, t))
+        add_cause(&r, CUT_OFF, bytes_str("those of the other hosts reach each other"));
     return r.count;
 }
 

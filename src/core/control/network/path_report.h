@@ -4,7 +4,7 @@
 #include "core/control/network/network.h"
 #include "core/wire/wire_metric.h"
 
-#define PATH_REPORT_SERIES 6u
+#define PATH_REPORT_SERIES 7u
 
 /* Writes one metric for each kind of fault that exists, with the other hosts as its cause. Returns their number. */
 uint32_t path_report_collect(struct metric_value ret[PATH_REPORT_SERIES], const struct context *c,

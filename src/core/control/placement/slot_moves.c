@@ -1,7 +1,6 @@
 #include "core/control/placement/slot_moves.h"
 
 #include "core/control/catalog/versions.h"
-#include "core/state/cordon_rows.h"
 #include "core/wire/text.h"
 #include "lib/base/hlc.h"
 
@@ -22,19 +21,6 @@ struct placement_move slot_moves_make_first(const struct placement *p)
     return move_of(&p->row, hlc_wall_us(stored.version.minor) / KITH_MS);
 }
 
-static struct ulid find_drain_command(const struct state *state, const struct ulid *node)
-{
-    struct arena mem = {0};
-    const char *key = arena_printf(&mem, DRAINED_PREFIX "%s", ulid_text(node).s);
-    const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(key));
-    struct relocation_row drain;
-    struct wire_error err;
-    bool found = row && !relocation_row_decode(&drain, row->value, &mem, &err);
-
-    arena_deinit(&mem);
-    return found ? drain.command : (struct ulid){0};
-}
-
 /* Returns the id of the command that caused the placement, or zero for another cause, such as the loss of a host. */
 static struct ulid cause_of(const struct context *c, const struct turn *t, const struct service *s,
                             const struct placement *previous, const struct placement_row *row)
@@ -44,7 +30,7 @@ static struct ulid cause_of(const struct context *c, const struct turn *t, const
     if (!previous || ulid_is_zero(&previous->row.node) || ulid_is_zero(&row->node))
         return version_last_change(t->state, &s->id).command;
     if (drains_has(&c->drains, &previous->row.node))
-        return find_drain_command(t->state, &previous->row.node);
+        return drains_read_row(t->state, &previous->row.node).command;
     if (ulid_equal(&previous->row.instance, &row->instance))
         return previous->row.cause;
     const struct instance *i = catalog_placed_instance(&c->catalog, previous);

@@ -249,6 +249,95 @@ static void a_closed_mesh_port_is_reported(void **state)
     world_free(w);
 }
 
+static void report_cut(struct world *w, bool is_cut)
+{
+    struct broken_path broken[] = {{network_of(w, 1)->plan.block, PATH_FAULT_TUNNEL},
+                                   {network_of(w, 2)->plan.block, PATH_FAULT_TUNNEL}};
+
+    report_status(w, 0,
+                  (struct network_status){.broken_paths = broken,
+                                          .broken_paths_n = 2 * is_cut,
+                                          .reaches_peers = !is_cut});
+    pass(w, 90);
+}
+
+static bool is_drained(struct world *w)
+{
+    return drains_has(&w->nodes[1].control->context.drains, &w->nodes[0].id);
+}
+
+static void change_host(struct world *w, enum command_kind kind)
+{
+    struct change request = {.kind = kind, .node = bytes_str(w->nodes[0].name)};
+
+    assert_true(world_question(w, 1, WIRE_CHANGE, &request));
+    pass(w, 2);
+}
+
+static struct world *world_with_containers(void)
+{
+    struct world *w = routed_world(3);
+    struct service_spec web = world_spec("shop-web", 0, NULL);
+
+    web.check = (struct check_spec){0};
+    web.ports_n = web.argv_n = 0;
+    web.container.image = bytes_str("busybox");
+    web.stack.name = bytes_str("shop");
+    web.stack.service = bytes_str("web");
+    web.network.mode = NETWORK_MODE_PRIVATE;
+    world_apply(w, 0, &web, 1);
+    pass(w, 10);
+    return w;
+}
+
+static void enable_healing(struct world *w)
+{
+    assert_true(
+        world_question(w, 0, WIRE_PUT_HEAL_FLOWS,
+                       &(struct put_heal_flows){.toggle_only = true, .flows = {.enabled = true}}));
+}
+
+static void a_host_that_alone_is_cut_off_is_drained_meanwhile(void **state)
+{
+    (void)state;
+    struct world *w = world_with_containers();
+
+    report_cut(w, true);
+    assert_false(fires(w, "containers-cut-off", "")); /* no other host is better off */
+    report_status(w, 1, (struct network_status){.reaches_peers = true});
+    pass(w, 30);
+    assert_true(fires(w, "containers-cut-off", "of a reach no other host"));
+    assert_false(is_drained(w));
+    enable_healing(w);
+    pass(w, 10);
+    assert_true(is_drained(w));
+    pass(w, 2 * 3600); /* the workflow repeats its step */
+    report_cut(w, false);
+    assert_false(is_drained(w));
+    world_free(w);
+}
+
+static void the_drain_of_a_user_outlasts_the_cut(void **state)
+{
+    (void)state;
+    struct world *w = world_with_containers();
+
+    enable_healing(w);
+    report_status(w, 1, (struct network_status){.reaches_peers = true});
+    for (int is_later = 0; is_later < 2; is_later++) {
+        if (!is_later)
+            change_host(w, COMMAND_KIND_DRAIN);
+        report_cut(w, true);
+        assert_true(is_drained(w));
+        if (is_later)
+            change_host(w, COMMAND_KIND_DRAIN);
+        report_cut(w, false);
+        assert_true(is_drained(w));
+        change_host(w, COMMAND_KIND_UNDRAIN);
+    }
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,6 +349,8 @@ int main(void)
         cmocka_unit_test(restarts_are_no_flapping),
         cmocka_unit_test(alerts_name_the_pair_and_the_cause),
         cmocka_unit_test(a_closed_mesh_port_is_reported),
+        cmocka_unit_test(a_host_that_alone_is_cut_off_is_drained_meanwhile),
+        cmocka_unit_test(the_drain_of_a_user_outlasts_the_cut),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
