@@ -76,3 +76,7 @@ BUDGETS = {
 
     "machine-stall":     Budget(0,       LAG, ANY,     ANY,     ANY),  # of the test machine, as fair_time.py measures it
 }
+
+# After `kith cluster heal on`, a host whose containers are cut off is drained. That loses nothing.
+REMEDIATED_BUDGETS = {fault: dataclasses.replace(BUDGETS[fault], failover_after_s=0, downtime_s=75)
+                      for fault in ("block-tunnel", "block-forwarding")}

@@ -8,7 +8,8 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from budgets import ANY, BUDGETS, DELIVERY_S, EVALUATION_S, LAG, LOSS_ALERT, LOSS_ALERT_AFTER_S, OVERLAP_LOSS_S, RECONNECT_S, Budget
+from budgets import (ANY, BUDGETS, DELIVERY_S, EVALUATION_S, LAG, LOSS_ALERT, LOSS_ALERT_AFTER_S, OVERLAP_LOSS_S, RECONNECT_S,
+                     REMEDIATED_BUDGETS, Budget)
 from fair_time import FairClock
 from ledger import Allowance, Ledger
 from project import STORE_NAMES, STORES, Project
@@ -44,6 +45,7 @@ class Observations:
         self.visits: dict[tuple[str, str], list[Visit]] = collections.defaultdict(list)  # by host and store
         self.starts: list[Start] = []
         self.notifications: list[Notification] = []
+        self.records: list[tuple[float, set[str]]] = []  # the hosts in the site's name, and since when
 
     def measure_downtime(self, host: str, store: str, start: float, end: float) -> tuple[float, str]:
         """The time from each failed request to the next request, and the last error.
@@ -78,10 +80,11 @@ class Incident:
     alone_until: float = math.inf  # when another fault or a command came. From then on, only the loss is limited
     slow_passes: bool = False  # in a plain pool
     is_noticeable: bool = True  # false if nothing uses what has failed, so that no alert is due
+    is_remediated: bool = False  # auto-remediation is on
 
     @property
     def budget(self) -> Budget:
-        return BUDGETS[self.fault]
+        return REMEDIATED_BUDGETS.get(self.fault, BUDGETS[self.fault]) if self.is_remediated else BUDGETS[self.fault]
 
     def hits(self, role: str) -> bool:
         return not self.placement[role].isdisjoint(self.hosts)

@@ -28,6 +28,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / directory) for directory in ("scripts/lib", "test/support/labs", "test/chaos")]
 import app_images  # noqa: E402
 import postgres_images  # noqa: E402
+import reliability  # noqa: E402
 import sequences  # noqa: E402
 from cluster import Skipped, finish  # noqa: E402
 from copy_lab import isolate_mounts, sh  # noqa: E402
@@ -50,6 +51,7 @@ class Result:
     violations: list[Violation]
     executed: list[str]
     writes: int
+    measurements: list[reliability.Measurement]
 
     def unknown(self) -> list[Violation]:
         return [violation for violation in self.violations if not known_as(violation)]
@@ -61,7 +63,8 @@ def play_inside(directory: Path) -> None:
     bus.provide_server(directory)
     player = Player(directory, setup, sequences.parse((directory / "sequence.steps").read_text()))
     player.play()
-    result = Result(player.world.violations, player.executed, sum(ledger.total for ledger in player.world.ledgers.values()))
+    world = player.world
+    result = Result(world.violations, player.executed, sum(ledger.total for ledger in world.ledgers.values()), world.measurements)
     (directory / "result.json").write_text(json.dumps(dataclasses.asdict(result)))
 
 
@@ -121,9 +124,10 @@ class Runner:
             for file in (*directory.glob("*.log"), *directory.glob("*.steps"), *directory.glob("result.json")):
                 shutil.copy(file, kept)
             if not (directory / "result.json").exists():
-                return Result([Violation("harness", "run", [], f"it did not finish: see {log.name}")], [], 0)
+                return Result([Violation("harness", "run", [], f"it did not finish: see {log.name}")], [], 0, [])
         found = json.loads((kept / "result.json").read_text())
-        return Result([Violation(**fields) for fields in found["violations"]], found["executed"], found["writes"])
+        return Result([Violation(**fields) for fields in found["violations"]], found["executed"], found["writes"],
+                      [reliability.Measurement(**fields) for fields in found["measurements"]])
 
     def shrink(self, name: str, sequence: Sequence, violation: Violation, minutes: float) -> None:
         deadline = time.monotonic() + 60 * minutes
@@ -206,6 +210,19 @@ def soak(runner: Runner, minutes: float, jobs: int, shrink_minutes: float) -> li
     return [not result.unknown() for result in results]
 
 
+def measure_reliability(runner: Runner, kinds: list[str], jobs: int) -> list[bool]:
+    """A trial that could not run fails, so that a share cannot improve by leaving faults out."""
+    def play(kind: str) -> Result:
+        return runner.judge(f"reliability-{kind}", sequences.parse(reliability.write_sequence(kind)), shrink_minutes=0)
+
+    with ThreadPoolExecutor(jobs) as executor:
+        results = dict(zip(kinds, executor.map(play, kinds)))
+    lines, is_met = reliability.report([measurement for result in results.values() for measurement in result.measurements])
+    incomplete = [kind for kind, result in results.items() if len(result.measurements) < len(reliability.TRIALS[kind])]
+    print(*lines, *(f"FAILED: not all trials of {kind} have run" for kind in incomplete), sep="\n")
+    return [is_met, *(not result.unknown() and kind not in incomplete for kind, result in results.items())]
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("files", nargs="*", type=Path, metavar="FILE", help="a sequence to replay")
@@ -214,13 +231,17 @@ def main() -> int:
     parser.add_argument("--jobs", type=int, default=1, help="clusters that run at the same time, and share $KITH_MINUTES")
     parser.add_argument("--shrink", type=float, metavar="MINUTES", help="for each failure; default: 10, and 0 for FILEs")
     parser.add_argument("--controls", action="store_true", help="plant faults, which the checks have to catch")
+    parser.add_argument("--reliability", nargs="*", choices=reliability.TRIALS, metavar="KIND",
+                        help="measure what single faults cost a visitor, and how many heal without a command; default: all kinds")
     parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.inside:
         play_inside(options.inside)
         return 0
     runner = Runner(options.build, options.output)
-    if options.files or options.controls:
+    if options.reliability is not None:
+        passed = measure_reliability(runner, options.reliability or list(reliability.TRIALS), options.jobs)
+    elif options.files or options.controls:
         with ThreadPoolExecutor(options.jobs) as executor:
             passed = [*executor.map(runner.control, CONTROLS if options.controls else []),
                       *executor.map(lambda path: runner.replay(path, options.shrink or 0), options.files)]

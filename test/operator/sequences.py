@@ -43,7 +43,7 @@ class Sequence:
         return "\n".join([" ".join(["start", *options]), *self.steps]) + "\n"
 
     def has(self, name: str) -> bool:
-        return any(kind_of(line).name == name for line in self.steps)
+        return any(name == first or (first == "measure" and name in rest[:1]) for first, *rest in map(str.split, self.steps))
 
 
 def kind_of(line: str) -> Kind:

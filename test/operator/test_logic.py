@@ -1,10 +1,12 @@
 """The parts of the operator that need no cluster: the ledger, the budgets, the generator, shrinking and the list of known faults."""
 import inspect
+import itertools
 import math
 import random
 import unittest
 
 import run  # noqa: F401 (it sets the path)
+import reliability
 import sequences
 from budgets import BUDGETS, LAG, OVERLAP_LOSS_S
 from fair_time import INTERVAL_S, MAX_STRETCH, FairClock
@@ -157,6 +159,48 @@ class Budgets(unittest.TestCase):
         self.assert_finds(incident, "no-alert lost-orders")
         incident.seen.notifications.append(Notification(120, "2", True, "writes-lost shop_orders 4 s"))
         self.assert_finds(incident)
+
+
+class Reliability(unittest.TestCase):
+    def observe(self, failing, records):
+        """`failing` has the seconds in which each host fails."""
+        seen = Observations()
+        seen.records = records
+        for host, store in itertools.product("abc", STORES):
+            seen.visits[host, store] = [Visit(at, "refused" * (at in failing.get(host, ()))) for at in range(300)]
+        return reliability.measure_downtime(seen, 0, 300)
+
+    def test_an_outage_of_all_hosts_counts_whole(self):
+        self.assertAlmostEqual(self.observe(dict.fromkeys("abc", range(10, 17)), [(-1, set("abc"))]), 7)
+
+    def test_a_dead_host_costs_its_share_until_resolvers_have_forgotten_it(self):
+        self.assertAlmostEqual(self.observe({"a": range(10, 300)}, [(-1, set("abc")), (22, set("bc"))]), (12 + 60 / 2) / 3, delta=0.1)
+        self.assertAlmostEqual(self.observe({"a": range(10, 100)}, [(-1, set("abc"))]), 90 / 3, delta=0.1)
+
+    def test_an_earlier_trial_does_not_reduce_the_downtime(self):
+        self.assertAlmostEqual(self.observe({"a": range(30)}, [(-90, set("bc")), (-1, set("abc"))]), 30 / 3)
+
+    def test_the_shares_of_the_hosts_add_up(self):
+        for seed in range(100):
+            rng, seen = random.Random(seed), Observations()
+            seen.records = [(at, set(rng.sample("abc", rng.randint(1, 3)))) for at in sorted(rng.sample(range(200), 5))]
+            at = rng.uniform(seen.records[0][0] + 0.1, 300)
+            self.assertAlmostEqual(sum(share for _, share in reliability.find_visitor_shares(seen, seen.records[0][0], at)), 1)
+
+    def test_the_targets_decide(self):
+        def report(downtime_s, unhealed=()):
+            return reliability.report([reliability.Measurement(kind, arguments, kind not in unhealed, downtime_s)
+                                       for kind, trials in reliability.TRIALS.items() for arguments in trials])
+
+        self.assertIn("750 s of downtime, 99.9711 %", report(10)[0][-1])
+        self.assertEqual([met for _, met in (report(10), report(35), report(1, ["power-off"]), report(1, ["crash"]))],
+                         [True, False, False, False])
+
+    def test_each_trial_names_a_step(self):
+        for kind, trials in reliability.TRIALS.items():
+            self.assertTrue(sequences.parse(reliability.write_sequence(kind)).has(kind))
+            for arguments in trials:
+                inspect.signature(kind_of(kind).action).bind(None, *arguments.split())
 
 
 class Sequences(unittest.TestCase):

@@ -51,7 +51,8 @@ class Watchers:
         self.stopped = threading.Event()
         self.reported: set[object] = set()
         jobs: list[tuple[Any, ...]] = [(0.2, self.count_writers), (1, self.supervise_daemons), (3, self.check_status),
-                                       (1, self.visit_without_password), (0, world.clock.probe, world.directory / "probe")]
+                                       (1, self.visit_without_password), (1, self.follow_name),
+                                       (0, world.clock.probe, world.directory / "probe")]
         jobs += [(1, self.visit, index, store) for index in range(hosts) for store in STORES]
         for job in jobs:
             threading.Thread(target=self.repeat, args=job, daemon=True).start()
@@ -98,6 +99,12 @@ class Watchers:
                 connection.request("GET", "/staff", headers={"Host": f"staff.{DOMAIN}"})
                 if connection.getresponse().status == 200:
                     self.violate_once(("staff", self.world.converged), "exposure", "staff", f"{server.name} serves it without a password")
+
+    def follow_name(self) -> None:
+        addresses, records = self.world.resolve_name(), self.world.seen.records
+        hosts = {server.name for server in self.world.servers if server.address in addresses}
+        if hosts and (not records or records[-1][1] != hosts):
+            records.append((now(), hosts))
 
     def count_writers(self) -> None:
         counted = self.world.servers if self.world.abandoned else self.world.all_servers()

@@ -19,6 +19,7 @@ from lab import TIMED_OUT, wait
 from ledger import Allowance
 from processes import Container, ProcessTable
 from project import STACK, STORES, Checkout, Project
+from reliability import Measurement
 from servers import Server
 from violations import Violation
 
@@ -69,6 +70,7 @@ class World:
         self.after_deploy: Callable[[], None] = lambda: None
         self.after_hold: Callable[[Incident], None] = lambda _: None
         self.after_convergence: Callable[[], None] = lambda: None
+        self.resolve_name: Callable[[], set[str]] = set  # the addresses of the site's name
 
         # What the operator has asked for.
         self.project = project  # the last files that should work
@@ -81,6 +83,7 @@ class World:
         self.snapshot: tuple[str, float] | None = None  # its id, and when it was requested
         self.backed_up: dict[str, float] = {}  # by service
         self.emptied = False  # a command has replaced a store with an empty one
+        self.remediates = False  # after `kith cluster heal on`
         self.has_realm = False  # the other cluster is the stack's standby
         self.abandoned = False  # `takeover --lost` has given up the other cluster, which runs the stack until it learns of that
 
@@ -97,6 +100,7 @@ class World:
         self.served: dict[tuple[str, str], float] = {}  # by server and store: when the last successful request was sent
         self.failing: dict[tuple[str, str], tuple[float, str]] = {}  # since when, and the last error
         self.violations: list[Violation] = []
+        self.measurements: list[Measurement] = []
 
     def all_servers(self) -> list[Server]:
         return self.servers + self.remote
@@ -155,7 +159,8 @@ class World:
         running = self.running()
         placement = {role: {c.server.name for c in running if c.server and c.role == role} for role in ("web", *STORES.values())}
         return Incident(fault, [s.name for s in servers], [s.name for s in self.servers if s not in servers], placement, self.project,
-                        self.seen, began, slow_passes=any(server.plain_pool for server in self.all_servers()))
+                        self.seen, began, slow_passes=any(server.plain_pool for server in self.all_servers()),
+                        is_remediated=self.remediates)
 
     def end_incident(self) -> None:
         """Marks the end of the latest fault, if that needs no repair."""

@@ -59,3 +59,4 @@ def dns_failover(world: World) -> None:
     name = FollowedName(world)
     name.configure()
     world.after_hold, world.after_convergence = name.check_fault, name.check_converged
+    world.resolve_name = lambda: name.knot.addresses(DOMAIN)

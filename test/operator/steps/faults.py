@@ -292,6 +292,27 @@ def block_tunnel(world: World, where: str) -> None:
     apply_network_faults(world.all_servers())
 
 
+@step("", quiet=True)
+def remediation(world: World, state: str) -> None:
+    world.kith("heal", state)
+    world.remediates = state == "on"
+
+
+@step("network", ("db", "worker", "other"), needs=("copies automatic",), quiet=True)
+def drain_cut_off(world: World, where: str) -> None:
+    """Auto-remediation drains the server whose tunnel is blocked, and undrains it after the repair."""
+    require(all(server.build == world.build for server in world.servers) and all(map(world.project.fails_over, STORES.values())))
+    settle(world, "drain-cut-off")
+    remediation(world, "on")
+    server = world.choose_server(where)
+    block_tunnel(world, where)
+    demand(world, "no-effect", "heal", persists(lambda: [c.role for c in world.running() if c.server is server], world.clock.stretch(120)))
+    hold(world)
+    repair(world)
+    demand(world, "no-recovery", "undrain", persists(lambda: [m["name"] for m in world.query("members") or [] if m["drained"]], 120))
+    remediation(world, "off")
+
+
 @step("network", SERVERS, lasts=True)
 def narrow_path(world: World, where: str) -> None:
     """Large packets of the tunnel are lost without an ICMP error."""
