@@ -38,7 +38,7 @@ static enum release_stage stage_of(const struct row *row)
 
 struct release_tally {
     uint32_t live, unfinished, failed;
-    bool limits_unfinished;
+    bool limits_unfinished, keeps_failed;
 };
 
 /* Call for each release in order, the newest first. */
@@ -50,7 +50,9 @@ static bool is_next_protected(struct release_tally *count, enum release_stage st
     if (stage == RELEASE_STAGE_ROLLING)
         return count->live < RELEASES_PROTECTED &&
                count->unfinished++ < (count->limits_unfinished ? RELEASES_PROTECTED : RELEASES_MAX);
-    return count->failed++ == 0;
+    /* So may one that has failed here, and that side may have rolled back to its versions. */
+    return count->failed++ == 0 || (count->keeps_failed && count->live < RELEASES_PROTECTED &&
+                                    count->failed <= RELEASES_PROTECTED);
 }
 
 /* With a `tally`, reads only the protected releases. */
@@ -279,7 +281,7 @@ void release_put(struct context *c, struct turn *t, const struct release_row *r)
 
 bool releases_protect(const struct releases *all, const struct ulid *version)
 {
-    struct release_tally count = {0};
+    struct release_tally count = {.keeps_failed = true};
 
     for (uint32_t k = 0; k < all->count; k++) {
         const struct release_row *r = &all->items[k];
@@ -308,7 +310,8 @@ bool release_protects_spec_row(const struct state *state, const struct row *row)
 
     memcpy(version.b, row->key.data + sizeof(version.b), sizeof(version.b));
     if (!spec_row_decode(&decoded, row->value, &mem, &err) && decoded.spec.stack.name.len)
-        all = read_releases(state, decoded.spec.stack.name, &(struct release_tally){0}, &mem);
+        all = read_releases(state, decoded.spec.stack.name,
+                            &(struct release_tally){.keeps_failed = true}, &mem);
     bool is_protected = releases_protect(&all, &version);
 
     arena_deinit(&mem);
@@ -353,16 +356,22 @@ void releases_prune(struct context *c, struct turn *t, struct bytes stack)
 {
     struct arena mem = {0};
     struct releases all = releases_read(t->state, stack, &mem);
+    struct releases kept = {arena_array(&mem, all.count, sizeof(*kept.items)), 0};
     struct release_tally count = {0};
 
     for (uint32_t k = 0; k < all.count; k++) {
         const struct release_row *r = &all.items[k];
 
-        if (is_next_protected(&count, r->stage))
-            continue;
-        delete_unused_versions(c, t, &all, r);
-        if (k >= RELEASES_MAX || hlc_wall_us(r->hlc) + RELEASE_KEEP_TIME < t->wall_us)
+        if (is_next_protected(&count, r->stage) ||
+            (k < RELEASES_MAX && hlc_wall_us(r->hlc) + RELEASE_KEEP_TIME >= t->wall_us))
+            kept.items[kept.count++] = *r;
+        else
             delete_release(c, t, r);
+    }
+    count = (struct release_tally){0};
+    for (uint32_t k = 0; k < all.count; k++) {
+        if (!is_next_protected(&count, all.items[k].stage))
+            delete_unused_versions(c, t, &kept, &all.items[k]);
     }
     arena_deinit(&mem);
 }

@@ -79,7 +79,8 @@ bool release_separates(const struct state *state, const struct service_spec *run
                        struct bytes starting, const struct ulid *version);
 
 /* Whether the version belongs to a protected release: the last failed one, one of the last RELEASES_PROTECTED
- * successful ones, or an unfinished one since the oldest of those. Such a version outlives its service. */
+ * successful ones, or since the oldest of those an unfinished one or one of as many failed ones. Such a version
+ * outlives its service. */
 bool releases_protect(const struct releases *all, const struct ulid *version);
 /* The same for a row of table spec. */
 bool release_protects_spec_row(const struct state *state, const struct row *row);

@@ -313,6 +313,8 @@ static void check_live_release(struct story *s)
 
             if (e->role != RELEASE_ROLE_DEPLOYED)
                 continue;
+            if (!spec)
+                world_say(s->w, "release %u lacks its version of %s", r->number, name);
             expect(s, ROLLBACK_POSSIBLE, spec != NULL);
             /* The unplaceable cache becomes live if it is updated in place, but cannot be created again. */
             if (!spec || (spec->resources.memory_bytes && !world_running(s->w, name)))
@@ -448,8 +450,9 @@ static void run_seeds(void **state)
 }
 #else
 /* Seeds that have found a fault. */
-static const uint64_t regressions[] = {3379,  3469,  4569,  4930,  5539,  7029,  7503,  8139,
-                                       10219, 13224, 13453, 30227, 32944, 33949, 39549, 53424};
+static const uint64_t regressions[] = {3379,  3469,  4569,  4930,  5539,      7029,
+                                       7503,  8139,  10219, 13224, 13453,     30227,
+                                       32944, 33949, 39549, 53424, 1052793000};
 
 static void run_seeds(void **state)
 {
