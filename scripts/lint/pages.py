@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""scripts/lint/pages.py: the dashboard's scripts keep to their types (tsc --checkJs), and eslint finds nothing in them.
+"""scripts/lint/pages.py: the scripts of the dashboard and the manual keep to their types (tsc --checkJs), and eslint finds nothing in them.
 
 Each runs where Debian's package of it is installed: node-typescript, eslint.
 """
@@ -14,7 +14,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers  # noqa: E402
 
-PAGES = "src/api/ui/pages"
+DIRECTORIES = ("src/api/ui/pages", "deploy/site/theme")
 TYPES = {
     "allowJs": True, "checkJs": True, "noEmit": True, "strict": True, "noUnusedLocals": True, "target": "es2022", "module": "es2022",
     "moduleResolution": "node", "lib": ["es2022", "dom", "dom.iterable"], "types": [],
@@ -44,7 +44,7 @@ def run(root: str, command: list[str]) -> list[str]:
 
 def check(root: str) -> list[str]:
     """What those of the two programs say that are there."""
-    scripts = sorted(glob.glob(os.path.join(root, PAGES, "*.js")))
+    scripts = sorted(path for directory in DIRECTORIES for path in glob.glob(os.path.join(root, directory, "*.js")))
     problems = []
     with tempfile.TemporaryDirectory() as folder:
         def written(name: str, content: object) -> str:

@@ -46,6 +46,9 @@ def the_readme_deploys(page):
     page.delegate("scripts/package", "scripts/test")
     page.run("cd shop")
     await_site(page)
+    fetch = r"""bash -c 'exec 3<>/dev/tcp/127.0.0.1/5486; printf "GET /ui/manual/index.html HTTP/1.0\r\n\r\n" >&3; cat <&3'"""
+    for host in page.lab.servers:
+        expect_in("the manual on " + host.name, "The Kith manual", host.do(fetch))
 
 
 def the_database_is_backed_up(page):

@@ -52,6 +52,10 @@ def versions_agree(tree):
         expect("the version of " + name, {run(found[name], "--version").split()[1]}, packaged)
 
 
+def the_manual_is_included(tree):
+    expect("the manual's files", [(tree / "usr/share/doc/kith/html" / name).is_file() for name in ("index.html", "sections.js")], [True] * 2)
+
+
 def debian_13_tests_use_every_dependency():
     """The selection in test/debian13.txt names each package that Kith depends on or recommends."""
     fields = ",".join(run("dpkg-deb", "--show", "--showformat=${Depends},${Recommends}", path) for path in built_packages().values())
@@ -65,7 +69,7 @@ def main():
         for path in built_packages().values():
             run("dpkg-deb", "--extract", path, tree)
         return story(a_plain_program_is_noticed, debian_13_tests_use_every_dependency,
-                     *on(pathlib.Path(tree), all_are_hardened, versions_agree), independent=True)
+                     *on(pathlib.Path(tree), all_are_hardened, versions_agree, the_manual_is_included), independent=True)
 
 
 if __name__ == "__main__":

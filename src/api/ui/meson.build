@@ -48,7 +48,7 @@ web_files = custom_target(
 kith_api_ui_deps = [kith_api_http_dep, kith_daemon_dep, kith_wire_dep, kith_base_dep]
 kith_api_ui = static_library(
     'kith_api_ui',
-    files('tickets.c', 'web.c'),
+    files('manual.c', 'tickets.c', 'web.c'),
     web_files,
     include_directories: kith_inc,
     implicit_include_directories: false,

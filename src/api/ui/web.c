@@ -4,6 +4,7 @@
 #include "api/http/http_auth.h"
 #include "api/http/session.h"
 #include "api/ui/files.h"
+#include "api/ui/manual.h"
 #include "api/ui/tickets.h"
 #include "daemon/store/identity.h"
 #include "lib/base/ascii.h"
@@ -14,6 +15,7 @@
 
 #define TOKEN_FILE    "http.token"
 #define TICKET_PREFIX "ticket-"
+#define MANUAL        "manual/"
 
 /* Forbids other origins, inline code, strings used as markup (Trusted Types) and framing. */
 #define POLICY                                                                                      \
@@ -68,6 +70,24 @@ static void show_file(struct exchange *x)
     x->response.etag = f->tag;
     x->response.static_body = bytes_of(f->data, f->len);
     x->response.headers = f->immutable ? immutable_headers : no_cache_headers;
+}
+
+static void show_manual_or_file(struct exchange *x)
+{
+    static const struct response_header to_index[] = {{"Location", "/ui/" MANUAL "index.html"},
+                                                      {NULL, NULL}};
+    struct bytes path = x->match.args[0];
+
+    if (bytes_equal_str(path, "manual") || bytes_equal_str(path, MANUAL)) {
+        x->response.status = 302;
+        x->response.type = "text/plain; charset=utf-8";
+        x->response.headers = to_index;
+    } else if (bytes_starts(path, bytes_str(MANUAL))) {
+        manual_serve(x, manual_find_directory(&x->mem),
+                     bytes_of(path.data + strlen(MANUAL), path.len - strlen(MANUAL)));
+    } else {
+        show_file(x);
+    }
 }
 
 static void redirect_to_ui(struct exchange *x)
@@ -219,7 +239,7 @@ static const struct route routes[] = {
     {METHOD_POST, ROUTE_OPEN, "/ui/session", sign_in, ROUTE_ADMIN},
     {METHOD_DELETE, ROUTE_OPEN, "/ui/session", sign_out, ROUTE_ADMIN},
     {METHOD_POST, ROUTE_OPEN, "/ui/ticket", issue_ticket, ROUTE_ADMIN},
-    {METHOD_GET, ROUTE_OPEN, "/ui/*", show_file, ROUTE_ADMIN},
+    {METHOD_GET, ROUTE_OPEN, "/ui/*", show_manual_or_file, ROUTE_ADMIN},
 };
 
 const struct route_table web_routes = {routes, sizeof(routes) / sizeof(routes[0])};

@@ -2,7 +2,7 @@
 import {waiting} from "./alerts.js";
 import {note, openDialog} from "./dialog.js";
 import {overview} from "./overview.js";
-import {button, icon, link as linkTo, said} from "./parts.js";
+import {button, icon, link as linkTo, manualLink, said} from "./parts.js";
 import {services} from "./services.js";
 import {leave, openSignIn, signInByIssuer, signInByLink} from "./sign.js";
 import {stacksPage} from "./stacks.js";
@@ -106,7 +106,8 @@ function drawSide() {
         linkTo("", [h("span", {class: "mark", "aria-hidden": "true"}), h("strong", null, "Kith")], {class: "brand"}),
         h("nav", {"aria-label": "Pages"}, PLACES.filter(inMenu).map((p) => linkTo(p.path, [icon(p.icon), h("span", null, p.name),
             p.path === "alerts" && open ? h("span", {class: "badge", "aria-label": `${open} open`}, open > 99 ? "99+" : open) : null],
-            {key: p.path, "aria-current": p.path === (name === "deploy" ? "stacks" : name) ? "page" : undefined, title: `${p.name} (g ${p.key})`}))),
+            {key: p.path, "aria-current": p.path === (name === "deploy" ? "stacks" : name) ? "page" : undefined, title: `${p.name} (g ${p.key})`})),
+        manualLink([icon("manual"), h("span", null, "Manual")])),
         h("div", {class: "who"},
             h("span", {class: "peer"}, "seen by ", said(session.name || "this host")),
             identity() ? h("span", {class: "peer"}, "as ", said(identity().name || identity().accessor)) : null,

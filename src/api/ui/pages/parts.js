@@ -21,6 +21,7 @@ const ICONS = {
     earnings: "M3 7h18v10H3zM12 10a2 2 0 1 1 0 4 2 2 0 0 1 0-4M6.500 12h.01M17.500 12h.01",
     messages: "M4 5h16v11H10l-4 4v-4H4zM8 9h8M8 12h5",
     settings: "M4 7h10M18 7h2M4 17h2M10 17h10M14 4.500v5M6 14.500v5",
+    manual: "M12 6v14M12 6C10 4.500 7 4 4 4v14c3 0 6 .500 8 2c2-1.500 5-2 8-2V4c-3 0-6 .500-8 2",
     good: "M5 12.500l4.500 4.500L19 7.500",
     bad: "M12 7v6M12 17h.01M12 3l9.500 17h-19z",
     wait: "M12 7v5l3 2M12 3a9 9 0 1 1 0 18 9 9 0 0 1 0-18",
@@ -45,6 +46,14 @@ export function said(text, kind) {
 /** @param {string} to @param {Child} content @param {Record<string, any>} [props] */
 export function link(to, content, props) {
     return h("a", {href: "/ui/" + to, ...props}, content);
+}
+
+/**
+ * The manual opens in a tab of its own, so that the page keeps its terminal and its edits.
+ * @param {Child} content @param {Record<string, any>} [props]
+ */
+export function manualLink(content, props) {
+    return link("manual/index.html", content, {target: "_blank", ...props});
 }
 
 /** @param {string} name */

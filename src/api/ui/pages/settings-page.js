@@ -1,5 +1,5 @@
 /* How the pages look and keep up, by which rules alerts begin, who is signed in, and what this is. */
-import {button, heading, link, panel, said} from "./parts.js";
+import {button, heading, link, manualLink, panel, said} from "./parts.js";
 import {rules} from "./rules.js";
 import {choose, chosen, kept, readChoices} from "./settings.js";
 import {leave, openSignIn} from "./sign.js";
@@ -76,7 +76,7 @@ export function page() {
             heading("Settings"),
             panel("More pages", h("div", {class: "buttons"}, link("keys", "Keys", {class: "button"}), link("earnings", "Earnings", {class: "button"}),
                 link("messages", "Messages", {class: "button"}), link("graph", "Graph", {class: "button"}), link("logs", "Logs", {class: "button"}),
-                link("data", "Data", {class: "button"}))),
+                link("data", "Data", {class: "button"}), manualLink("Manual", {class: "button"}))),
             panel("Appearance", [
                 choice("theme", "Colours", [["", "System"], ["light", "Light"], ["dark", "Dark"]]),
                 choice("density", "Rows", [["", "Comfortable"], ["compact", "Compact"]]),

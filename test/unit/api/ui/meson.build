@@ -1,4 +1,5 @@
 unit_modules = [
+    'manual',
     'tickets',
     'web',
 ]
