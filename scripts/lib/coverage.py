@@ -1,64 +1,108 @@
-"""Line coverage by folder of src/, from gcovr: used by scripts/test --coverage."""
-import glob
+"""Line coverage of src/ from the counters of the coverage build (test/support/coverage.c), for scripts/test --coverage."""
+import collections
+import itertools
 import json
-import os
+import re
+import shutil
 import subprocess
+from pathlib import Path
+from typing import Iterable
 
-from layers import LAYERS, PURE, directory_of
+import layers
 
-# Pure folders must reach so many per cent.
-DEMANDED = 90.0
+DEMANDED_PERCENT = 90  # of each pure directory
+PROFILES = "profiles"  # in the build directory, as scripts/build says
+UNCOVERED = "uncovered.txt"
 
-
-def forget(root, build):
-    """Removes the counts of earlier runs, and what was compiled from sources that are gone."""
-    for path in glob.glob(os.path.join(build, "**/*.gcda"), recursive=True):
-        os.remove(path)
-    for path in glob.glob(os.path.join(build, "src/**/*.p/*.gcno"), recursive=True):
-        folder = os.path.join(root, os.path.relpath(os.path.dirname(os.path.dirname(path)), build))
-        # meson writes PART/module.c as PART_module.c
-        sources = {os.path.relpath(p, folder).replace("/", "_")
-                   for p in glob.glob(os.path.join(folder, "**/*.c"), recursive=True)}
-        source = os.path.basename(path).removesuffix(".gcno")
-        if source.startswith("meson-generated_") or source in sources:
-            continue
-        os.remove(path)
+Lines = dict[str, dict[int, bool]]  # by path and number: whether that line has run
 
 
-def measure(root, build):
-    """{source file: (lines, covered)} of every file that the build compiled; generated code is left out."""
-    # A relative search path: with an absolute one gcovr passes over the archives that nothing links.
-    out = subprocess.run(["gcovr", "--root", root, "--filter", "src/", "--exclude", r".*/gen/.*", "--json-summary", "-",
-                          "-j", "2", "--gcov-ignore-parse-errors", build],
-                         cwd=root, stdout=subprocess.PIPE, check=True).stdout
-    return {f["filename"]: (f["line_total"], f["line_covered"]) for f in json.loads(out)["files"]}
+def output_of(*command: str | Path) -> str:
+    return subprocess.run(command, cwd=layers.ROOT, stdout=subprocess.PIPE, text=True, errors="replace", check=True).stdout
 
 
-def percent(lines, covered):
-    return 100.0 * covered / lines if lines else 100.0
+def forget(build: Path) -> None:
+    shutil.rmtree(build / PROFILES, ignore_errors=True)
+    (build / PROFILES).mkdir()
+    (build / PROFILES).chmod(0o1777)  # services have users of their own
 
 
-def table(root, build):
-    """Prints the table. How many pure folders reach what is demanded, and how many do not."""
-    counts = measure(root, build)
-    good = bad = 0
-    for folder in LAYERS:
-        sources = sorted(os.path.relpath(p, root)
-                         for p in glob.glob(os.path.join(root, "src", folder, "**/*.c"), recursive=True)
-                         if directory_of(os.path.relpath(p, os.path.join(root, "src"))) == folder)
-        if not sources:
-            continue
-        rows = [(path, *counts.get(path, (0, 0))) for path in sources]
-        rows += [(p, *counts[p]) for p in sorted(counts) if directory_of(p.removeprefix("src/")) == folder and p not in sources]
-        unmeasured = [path for path, lines, _ in rows if lines == 0 and path.endswith(".c")]
-        lines, covered = sum(r[1] for r in rows), sum(r[2] for r in rows)
-        share = percent(lines, covered)
-        note = ""
-        if folder in PURE:
-            low = share < DEMANDED or unmeasured
-            note = f"  below {DEMANDED:.0f} %" if low else ""
-            good, bad = good + (not low), bad + bool(low)
-        print(f"{'src/' + folder:<32}{covered:>7}/{lines:<7}{share:6.1f} %{note}")
-        for path, n, hit in rows:
-            print(f"  {path:<30}{hit:>7}/{n:<7}" + ("   nothing counted" if n == 0 else f"{percent(n, hit):6.1f} %"))
-    return good, bad
+def parse_lcov(text: str, root: str) -> Lines:
+    lines: Lines = {}
+    for record in text.split("SF:")[1:]:
+        path = record.partition("\n")[0].removeprefix(root + "/")
+        if path.startswith("src/"):
+            lines[path] = {int(number): count != "0" for number, count in re.findall(r"^DA:(\d+),(\d+)", record, re.M)}
+    return lines
+
+
+def measure(build: Path) -> Lines:
+    """Generated code is in the build directory, and is left out."""
+    targets = json.loads(output_of("meson", "introspect", "--targets", build))
+    programs = [path for target in targets if target["type"] == "executable" and "planted" not in target["name"]
+                for path in target["filename"] if Path(path).exists()]
+    merged = build / "merged.profdata"
+    # A process that is killed as it starts leaves an incomplete file.
+    output_of("llvm-profdata", "merge", "--sparse", "--failure-mode=all", "-o", merged, build / PROFILES)
+    shutil.rmtree(build / PROFILES)  # they take gigabytes
+    objects = [word for program in programs for word in ("--object", program)]
+    return parse_lcov(output_of("llvm-cov", "export", "--format=lcov", "--skip-functions", f"--instr-profile={merged}", *objects[1:]),
+                      layers.ROOT)
+
+
+def select_added(lines: Lines, diff: str) -> Lines:
+    """`diff` has no context lines."""
+    added: Lines = {}
+    for path, hunks in re.findall(r"^\+\+\+ b/(.*)\n((?:[-+@\\].*\n)*)", diff, re.M):
+        numbers = {n for first, count in re.findall(r"^@@ \S+ \+(\d+)(?:,(\d+))?", hunks, re.M)
+                   for n in range(int(first), int(first) + int(count or 1))}
+        added[path] = {number: has_run for number, has_run in lines.get(path, {}).items() if number in numbers}
+    return added
+
+
+def group_by(lines: Lines, directory_of: dict[str, str]) -> dict[str, list[bool]]:
+    groups = collections.defaultdict(list)
+    for path, found in lines.items():
+        groups[directory_of[path]] += found.values()
+    return dict(sorted(groups.items()))
+
+
+def percent(runs: list[bool]) -> float:
+    return 100 * sum(runs) / len(runs) if runs else 100
+
+
+def format_cell(runs: list[bool]) -> str:
+    return f"{sum(runs):>8}/{len(runs):<8}{percent(runs):5.1f} %" if runs else " " * 24
+
+
+def format_ranges(found: dict[int, bool]) -> str:
+    ranges = ([number for number, _ in group] for has_run, group in itertools.groupby(sorted(found.items()), lambda line: line[1])
+              if not has_run)
+    return " ".join(f"{numbers[0]}-{numbers[-1]}" if numbers[1:] else str(numbers[0]) for numbers in ranges)
+
+
+def print_table(lines: Lines, added: Lines, release: str, directories: Iterable[dict[str, str]]) -> None:
+    print(f"{'':<32}{'all lines':>24}{'new since ' + release:>24}")
+    for directory_of in directories:
+        new = group_by({path: found for path, found in added.items() if found}, directory_of)
+        for name, runs in group_by(lines, directory_of).items():
+            print(f"{name:<32}{format_cell(runs)}{format_cell(new.get(name, []))}".rstrip())
+        print()
+
+
+def report(build: Path) -> tuple[int, int]:
+    """Prints the table. Returns how many pure directories have enough coverage, and how many do not."""
+    lines = measure(build)
+    release = layers.read(layers.ROOT, "test/compat/released").splitlines()[-1].split()[0]
+    added = select_added(lines, output_of("git", "diff", "--unified=0", "--find-renames", "-l0", "--no-color", release, "--", "src"))
+    layer_of = {path: "src/" + layers.directory_of(path.removeprefix("src/")) for path in lines}
+    group_of = {path: "/".join(path.split("/")[:2]) for path in lines}
+    print_table(lines, added, release, [layer_of, group_of, dict.fromkeys(lines, "src")])
+    (build / UNCOVERED).write_text("".join(f"{path}: {format_ranges(found)}\n" for path, found in sorted(lines.items())
+                                           if not all(found.values())))
+    print(f"the lines that have not run are in {build / UNCOVERED}")
+    by_layer = group_by(lines, layer_of)
+    low = sorted(name for name in layers.PURE if "src/" + name not in by_layer or percent(by_layer["src/" + name]) < DEMANDED_PERCENT)
+    for name in low:
+        print(f"FAILED: src/{name} is below {DEMANDED_PERCENT} %")
+    return len(layers.PURE) - len(low), len(low)

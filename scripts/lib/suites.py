@@ -13,8 +13,10 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 import changed_areas
+import coverage as line_coverage
 import repeats
 import scheduler
 import skips
@@ -25,7 +27,6 @@ from testplan import SUITES, TIERS, suite_of
 
 OPTIONS = ["--coverage", "--list", "--record"]
 SANITIZED = {"unit", "sim", "cluster"}  # these need build-test; lint and fuzz make what they need
-COVERED = ["unit", "sim"]  # what --coverage runs
 CI = "ci"  # selects like a tier
 CI_ALWAYS = ["unit", "lint", "sim", "debian13", "cluster/long_installation.py"]  # of the long tier
 REPEATS_MAX = 5  # more timeouts than this are no accident
@@ -222,8 +223,8 @@ def select(words, suites, build):
 
 def main(arguments):
     coverage = "--coverage" in arguments
-    words = [a for a in arguments if a not in OPTIONS] or (COVERED if coverage else [])
-    suites = suites_named(words, COVERED if coverage else SUITES)
+    words = [a for a in arguments if a not in OPTIONS]
+    suites = suites_named(words, [suite for suite in SUITES if suite in SANITIZED or not coverage])
     build = "build-coverage" if coverage else "build-test"
     if (coverage or SANITIZED & set(suites)) and not build_or_say(["--coverage" if coverage else "--sanitize"]):
         print(Tally(failed=1))
@@ -233,13 +234,12 @@ def main(arguments):
         print("\n".join(test.name for test in tests))
         return 0
     if len(testplan.in_tiers(tests, ["quick"])) < len(tests):
-        subprocess.run(["scripts/setup", "long"], cwd=ROOT, check=True)
+        subprocess.run(["scripts/setup", "long", "site"], cwd=ROOT, check=True)
     if coverage:
-        import coverage as rows  # scripts/lib/coverage.py
-        rows.forget(ROOT, os.path.join(ROOT, build))
+        line_coverage.forget(Path(ROOT, build))
     total, results = run_tests(tests)
     if coverage:
-        total.add(Tally(*rows.table(ROOT, os.path.join(ROOT, build)), 0))
+        total.add(Tally(*line_coverage.report(Path(ROOT, build)), 0))
     if "--record" in arguments:
         testplan.record(results, complete=set(words) == set(TIERS))
     if total.passed + total.failed == 0:
