@@ -53,7 +53,8 @@ def versions_agree(tree):
 
 
 def the_manual_is_included(tree):
-    expect("the manual's files", [(tree / "usr/share/doc/kith/html" / name).is_file() for name in ("index.html", "sections.js")], [True] * 2)
+    for name in ("index.html", "search.html", "sections.js"):
+        expect(name, (tree / "usr/share/doc/kith/html" / name).is_file(), True)
 
 
 def debian_13_tests_use_every_dependency():

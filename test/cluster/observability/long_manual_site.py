@@ -80,39 +80,46 @@ def questions_find_their_pages(cluster):
 
 
 def provoke_errors(cluster):
-    """Yields what a command has printed, and the page that explains it."""
+    """Yields the last lines that a command has printed, and words of the manual's explanation."""
     peer, file = cluster.peers[0], pathlib.Path(cluster.folder, "compose.yaml")
 
-    def fail(*words, **options):
-        done = cluster.kith(*words, **{"addr": peer.socket, "check": False, "timeout": 90, **options})
+    def fail(*words, addr=peer.socket):
+        done = cluster.kith(*words, addr=addr, check=False, timeout=90)
         expect("whether `kith %s` fails" % " ".join(words), done.returncode != 0, True)
-        return done.stderr
+        return "\n".join(done.stderr.splitlines()[-4:])
 
-    def deploy(service, rest=""):
-        file.write_text("name: shop\nservices:\n  web: {image: example/web:1, %s}\n%s" % (service, rest))
+    def deploy(service):
+        file.write_text("name: shop\nservices:\n  web: {image: 'oci:/missing:web', %s}\n" % service)
         return fail("deploy", "-f", str(file), "--dry-run")
 
-    yield fail("status", addr=os.path.join(cluster.folder, "missing.sock")), "host-unreachable"
-    yield deploy("environment: {PASSWORD: '${DB_PASSWORD:?}'}"), "variables"
-    yield deploy("secrets: [token]", "secrets: {token: {external: true}}"), "secrets"
-    yield deploy("x-kith: {ingres: shop.example}"), "index"
-    yield deploy("env_file: missing.env"), "index"
-    yield fail("logs", "shop-web"), "index"
-    yield fail("send", "mail", "hello"), "index"
-    file.write_text("service: large\nrun: {exec: [sleep, '1000']}\nresources: {memory: 900GiB}\n")
-    yield fail("apply", str(file), "--wait", "--timeout", "3s"), "does-not-start"
-    file.write_text("service: typo\nrun: {exec: [/usr/bin/missing]}\n")
-    yield fail("apply", str(file), "--wait", "--timeout", "5s"), "does-not-start"
-    wait("three voters", lambda: peer.kith("kv", "put", "key", "value", "--cas", "0") is not None, 90)
+    def apply(text):
+        file.write_text(text)
+        return fail("apply", str(file), "--wait", "--timeout", "5s")
+
+    yield fail("status", addr=os.path.join(cluster.folder, "missing.sock")), "no kithd is running here"
+    yield fail("status", "--token", "kith_short"), "was all of it copied"
+    yield deploy("environment: {PASSWORD: '${DB_PASSWORD:?}'}"), "set it in the environment or in .env"
+    yield deploy("x-kith: {ingres: shop.example}"), "unknown key"
+    yield deploy("volume_driver: nfs"), "cannot be honoured"
+    yield fail("bus", "send", "mail", "hello"), "kith bus on"
+    yield apply("service: keyed\nrun: {exec: [sleep, '1000']}\nsecrets: {KEY: api-key}"), "there is no secret"
+    yield apply("service: large\nrun: {exec: [sleep, '1000']}\nresources: {memory: 900GiB}"), "no host has room"
+    yield apply("service: typo\nrun: {exec: [/usr/bin/missing]}"), "could not be started"
     for other in cluster.peers[1:]:
         other.kill()
-    yield fail("kv", "put", "other", "value", "--cas", "0"), "no-quorum"
+    wait("the loss of the majority", lambda: "voters are alive" in peer.kith("status", check=False).stdout, 90)
+    yield next(line for line in peer.kith("status", check=False).stdout.splitlines() if "voters are alive" in line), "voters are alive"
 
 
 def errors_find_their_pages(cluster):
-    """The messages are pasted whole, with the names and paths in them."""
-    for message, page in provoke_errors(cluster):
-        print(message, search(cluster.browser, message)[:3])
+    """The messages are pasted whole, with the names and paths in them. One of the first three results explains each."""
+    browser, missed = cluster.browser, []
+    for message, explanation in provoke_errors(cluster):
+        results = search(browser, message)[:3]
+        texts = browser.run("return arguments[0].map((at) => manualSections.find((s) => s.location === at).text)", results)
+        print("%s\n    %s" % (message, " ".join(results)), flush=True)
+        missed += [message] * all(explanation not in text for text in texts)
+    expect("the messages without a page", missed, [])
 
 
 def the_dashboard_links_to_it(cluster):
@@ -132,8 +139,8 @@ def main():
         cluster.browser, cluster.site = browser, pathlib.Path(cluster.build, "manual").resolve()
         subprocess.run([os.path.join(ROOT, "scripts/site"), cluster.site], check=True)
         cluster.start().wait_alive(60)
-        return story(*on(cluster, no_link_is_broken, pages_fit_phones_and_desktops, questions_find_their_pages, errors_find_their_pages,
-                         the_dashboard_links_to_it))
+        return story(*on(cluster, no_link_is_broken, pages_fit_phones_and_desktops, questions_find_their_pages,
+                         the_dashboard_links_to_it, errors_find_their_pages))
 
 
 if __name__ == "__main__":
