@@ -40,7 +40,7 @@ def slugify(title: str, separator: str) -> str:
 def navigation() -> list[Any]:
     """A section for each heading of the index, and in it a group for each row of a table."""
     sections: list[Any] = []
-    listed = set()
+    listed: set[str] = set()
     for part in (ROOT / "docs" / INDEX).read_text().split("\n## ")[1:]:
         title, *lines = part.splitlines()
         entries: list[Any] = []

@@ -61,7 +61,7 @@ def select_added(lines: Lines, diff: str) -> Lines:
 
 
 def group_by(lines: Lines, directory_of: dict[str, str]) -> dict[str, list[bool]]:
-    groups = collections.defaultdict(list)
+    groups: dict[str, list[bool]] = collections.defaultdict(list)
     for path, found in lines.items():
         groups[directory_of[path]] += found.values()
     return dict(sorted(groups.items()))

@@ -17,7 +17,7 @@ WIDTHS = (390, 1360)
 SAMPLES = ("index.html", "guides/operate/recovery.html", "guides/deploy/releases.html", "reference/commands.html",
            "reference/service-keys.html", "internals/benchmarks.html", "troubleshooting/index.html", "search.html?q=dead+host")
 QUESTIONS = {"restore database to a point in time": "postgres-restore", "replace dead host": "recovery", "migration": "releases",
-             "wildcard certificate": "https", "synchronous replication": "postgres", "disk-stands-still": "disk-full"}
+             "wildcard certificate": "https", "synchronous replication": "postgres", "disk-stands-still": "alerts"}
 
 
 class Page(html.parser.HTMLParser):
