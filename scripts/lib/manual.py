@@ -16,7 +16,7 @@ VARYING = re.compile("|".join([
     r"\b(?=[a-f]*\d)[0-9a-f]{6,}\b|\b[a-f]{12,}\b",  # a digest
     r"\b\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?::[\d.]+)?Z?)?|\b\d\d:\d\d:[\d.]+",  # a time
     r"\b(?:[\d.]+ ?(?:ms|s|min|m|h|d))+\b",  # a duration
-    r"\b[\d.]+ ?(?:[KMGT]iB|B|bytes)\b",  # a size
+    r"\b[\d.]+ ?(?:[KMGT]iB|[kMG]?B|bytes)\b",  # a size
     r"\b[\d.]+ %",  # a measured share
     r"(?<=\.old-)\w+",  # a replaced volume
     r"(?<=\bKith )\d\S+",  # a version
@@ -76,7 +76,7 @@ def mask_cells(lines: list[str], varying: tuple[str, ...]) -> list[list[str]]:
         if len(cells) > 1 and all(cell.isupper() for cell in cells):
             titles = cells
         elif len(cells) == len(titles):
-            cells = ["*" if title in varying else cell for title, cell in zip(titles, cells, strict=True)]
+            cells = ["*" if title in ("HOSTS", *varying) else cell for title, cell in zip(titles, cells, strict=True)]
         if HOST_NAMES in varying:
             cells = [re.sub(r"\b[a-f]\b", "*", cell) for cell in cells]
         masked.append([VARYING.sub("*", cell) for cell in cells])
@@ -84,6 +84,8 @@ def mask_cells(lines: list[str], varying: tuple[str, ...]) -> list[list[str]]:
 
 
 def output_differences(shown: list[str], printed: str, varying: tuple[str, ...] = ()) -> list[str]:
-    """The lines that a page shows and the output lacks. Columns in `varying` may have any value, and `...` marks an omission."""
+    """The lines that a page shows and the output lacks. `...` marks an omission.
+
+    Columns in `varying` may have any value, and so may HOSTS, which the scheduler decides."""
     found = [["..."], *mask_cells(printed.splitlines(), varying)]
     return [line for line, cells in zip(shown, mask_cells(shown, varying), strict=True) if cells not in found]

@@ -31,6 +31,12 @@ DATABASE = {"Cmd": ["sh", "-c", "trap 'exit 0' TERM; cd /var/lib/postgresql/data
             "Healthcheck": {"Test": ["CMD", "test", "-f", "/var/lib/postgresql/data/rows"], "Interval": 10**9}}
 IMAGES = {"example/web:1": server(8000), "example/api:1": server(8000), "example/api:2": server(8000), "nginx:1.25": server(80),
           "wordpress:6": server(80), "busybox:1.36": {"Cmd": ["sh"]}, "postgres:16": DATABASE}
+IMAGES.update({name: server(8000) for name in ("example/web:2", "example/shop:1", "example/shop:2", "example/shop:3")})
+IMAGES["example/web:3"] = {"Cmd": ["sh", "-c", "echo 'SESSION_KEY is not set'; exit 1"]}
+PROGRAMS = {"postgres:16": {"pg_isready": "test -f /var/lib/postgresql/data/rows"},
+            "example/shop:1": {"migrate": "echo applied 001_create_users"},
+            "example/shop:2": {"migrate": "echo applied 002_create_orders"},
+            "example/shop:3": {"migrate": """echo 'ERROR:  could not create unique index "users_email_key"'; exit 1"""}}
 
 
 class Process:
@@ -130,7 +136,7 @@ class ManualLab(DebianHosts):
         host.path("/etc/containers/storage.conf").write_text(STORAGE)
         host.path("/etc/ssh/ssh_known_hosts").write_text("* " + host.path("/etc/ssh/ssh_host_ed25519_key.pub").read_text())
         host.do("for user in root admin; do home=$(getent passwd $user | cut -d: -f6); mkdir -p $home/.ssh;"
-                " echo fail-with-body > $home/.curlrc;"
+                " (echo fail-with-body; echo no-progress-meter) > $home/.curlrc;"
                 ' (umask 77; echo "%s" > $home/.ssh/id_ed25519); chown -R $user $home; done' % (self.directory / "key").read_text().strip())
         host.do("ip route add default via " + self.outside_address)  # which forwards nothing
         host.add_loop_devices()
@@ -173,6 +179,7 @@ class ManualLab(DebianHosts):
             for name in set(names) - self.pushed:
                 self.pushed.add(name)
                 files = {"srv": None, "srv/index.html": name, "srv/healthz": "ok", "tmp": None, "var/lib/postgresql/data": None}
+                files.update({"bin/" + program: "#!/bin/sh\n%s\n" % text for program, text in PROGRAMS.get(name, {}).items()})
                 images.write_image(layout, str(len(self.pushed)), [images.layer(files)], {"Env": ["PATH=/bin"], **IMAGES[name]})
                 self.registry.push(layout, str(len(self.pushed)), name if "/" in name else "library/" + name)
 
