@@ -55,6 +55,8 @@ def quickstart(page, lab):
 @scenario("docs/getting-started/first-service.md")
 def first_service(page, _lab):
     page.save("hello.yaml", "service: hello")
+    page.run("kith instance ls", varying=("NODE", "ADDR", "PORTS"))
+    page.run("kith service endpoints", varying=("ADDR", "PORT", "LATENCY_MS"))
     page.until("kith service diff")
     page.do("sed -i 's/GREETING: one/GREETING: two/' hello.yaml")
     page.run("kith service diff", shows="two")
@@ -90,21 +92,27 @@ def host_builds(page, lab):
 
 @scenario("docs/getting-started/from-compose.md")
 def from_compose(page, lab):
-    lab.provide_images("example/web:1")
-    page.save("shop/compose.yaml", "x-kith:")
-    page.run("kith ps", shows="web")
-    page.start("kith logs -f").await_output("listening").stop()
+    lab.provide_images("example/web:1", "postgres:16")
+    page.save("shop/compose.yaml", "services:")
+    page.do("echo DB_PASSWORD=secret > shop/.env")
+    page.run("curl", shows="example/web:1")
+    page.inline("kith ps", shows="web")
+    page.terminal.start("kith logs -f web").await_output("listening").stop()
     page.replacements.update({"./migrate": "true"})
     for text in ("kith exec web -- sh", "kith exec web/1 -- sh", "kith run web -- ./migrate", "kith restart web", "kith scale web 5",
                  "kith compose config", "kith stacks"):
         page.inline(text)
-    page.run("kith apply")
+    reference = Page(lab, "docs/reference/compose.md")
+    reference.save("compose.yaml", "x-kith:")
+    page.do("kith deploy --remove-orphans")
+    reference.until(None)
     page.inline("kith down --volumes")
 
 
 @scenario("docs/getting-started/install.md", servers=4, setup=False)
 def install(page, _lab):
     page.delegate("scripts/package", "scripts/soak")
+    page.run("kith members", varying=("INCARNATION", "RTT_MS"))
     page.run("kith status")
     page.delegate("scripts/package --arch", "scripts/soak")
     page.run("kith setup --package")
