@@ -251,7 +251,6 @@ def reboots(page, lab):
         done.set()
         thread.join()
     expect("the rebooted hosts", sorted(booted), ["a", "b", "c"])
-    page.run("sudo apt install", on=lab.terminal("a", "admin"), stdin="y\n")
     page.run("kith host reboot window", shows="the window")
     page.inline("kith host reboot window off")
 
@@ -276,7 +275,6 @@ def monitoring(page, lab):
     on_first_host(page, lab)
     page.await_output("kith bus queue create mail", "")
     deploy(page, "shop", page.block("sla:"))
-    page.await_output("kith metrics report | grep -c '%.*%.*%.*%'", "1", 120)
     for start in ("kith top", "kith metrics plot", "kith metrics report"):
         page.run(start, retry_s=90)
     for text in re.findall(r"\| `(kith [^`]*)` \|", page.text):
@@ -310,7 +308,6 @@ def rotate_keys(page, lab):
     page.do("kith setup root@d")
     page.apply(PROCESS % "web")
     lose(page, lab, "d")
-    page.replacements["h7"] = "d"
     page.run("kith cluster keys", retry_s=30)
     page.await_output("kith status", "")
 
@@ -367,7 +364,7 @@ def undo_changes(page, _lab):
     for name in ("web", "old-api"):
         page.apply(PROCESS % name)
     page.do("kith scale web 2 --wait")
-    page.replacements["ID"] = page.query("commands")[0]["id"]
+    page.replacements["ID"] = page.replacements["01MBHG21NJDGSSH93G9J5DMVBV"] = page.query("change ls")[0]["id"]
     page.run("kith change undo")
     expect("the count", [s["count"] for s in page.query("services") if s["name"] == "web"], [1])
     for name in ("db", "api"):

@@ -26,7 +26,7 @@ def audit_log(page, lab):
     page.apply(PROCESS % "shop")
     page.do("kith auth role apply /dev/stdin && kith token create ci --role shop --out ci.token && kith kv put shop/colour blue", ROLE)
     page.do("KITH_TOKEN=$(cat ci.token) kith scale shop 3")
-    page.run("kith audit --who", shows="scale", retry_s=10)
+    page.run("kith audit --who", varying=("FROM",), retry_s=10)
     page.run("kith audit --object", shows="shop/colour")
     page.run("kith audit export")
     found = next(line for line in map(json.loads, page.do("cat audit.jsonl").splitlines()) if line["verb"] == "scale")
