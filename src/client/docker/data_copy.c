@@ -62,10 +62,9 @@ static bool copy_directory(struct pass *p, struct data_copy *copy, bool live, st
     bool ok = local_copy_directory(&pass, copy->from, copy->to);
 
     copy->lacks_reflinks = !pass.reflinks;
-    if (ok && live && !pass.partial) {
+    if (ok && live && !pass.partial)
         copy->since_s = began_s;
-        copy->directories = arena_bytes(mem, buf_bytes(&directories));
-    }
+    copy->directories = ok ? arena_bytes(mem, buf_bytes(&directories)) : (struct bytes){0};
     buf_deinit(&directories);
     return ok;
 }

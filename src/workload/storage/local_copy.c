@@ -4,12 +4,14 @@
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
+#include "lib/os/file.h"
 #include "lib/os/procfs.h"
 #include "workload/runtime/beneath.h"
 #include "workload/runtime/rundir.h"
 #include "workload/storage/subprocess.h"
 #include "workload/storage/tree_scan.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +27,7 @@
 #define MARGIN_S  2 /* file timestamps come from a coarse clock */
 #define DEPTH_MAX 256
 #define DIRECTORY (O_RDONLY | O_DIRECTORY)
+#define LISTS     "directories" /* in the workspace: the `directories_file` of each part */
 
 #define PATCH_MIN_BYTES   (4 << 20) /* a smaller file is copied quickly enough */
 #define PATCH_READ_BYTES  (256 << 10)
@@ -169,8 +172,6 @@ static uint64_t identify_directory(uint64_t parent, const char *name, const stru
 /* Returns whether it was somewhere else during the last pass. */
 static bool record_directory(struct local_copy_pass *p, uint64_t identity)
 {
-    if (!p->directories)
-        return false;
     buf_append(p->directories, &identity, sizeof(identity));
     return !p->known.len || !bsearch(&identity, p->known.data, p->known.len / sizeof(identity),
                                      sizeof(identity), compare_identities);
@@ -220,6 +221,53 @@ static bool scan_directory(struct local_copy_pass *p, int source, int copy, unsi
     return ok;
 }
 
+static bool scan_tree(struct local_copy_pass *p, int source, const char *copy,
+                      const struct stat *st)
+{
+    if (!scan_directory(p, source, open(copy, DIRECTORY | O_NOFOLLOW | O_CLOEXEC), /* depth= */ 0,
+                        identify_directory(FNV_INITIAL, "", st)))
+        return false;
+    qsort(p->directories->data, p->directories->len / sizeof(uint64_t), sizeof(uint64_t),
+          compare_identities);
+    return true;
+}
+
+/* Errors are ignored: a list that is missing or short only makes the next pass copy more. */
+static void write_directories(const char *path, struct bytes list)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        return;
+    (void)file_write_all(fd, list);
+    close(fd);
+}
+
+/* The old list is wrong once the scan has begun. The new one is right as soon as the stale files are gone, whether or
+ * not rsync then succeeds. */
+static bool scan_with_file(struct local_copy_pass *p, int source, const char *copy,
+                           const struct stat *st)
+{
+    struct buf known = {0}, found = {0};
+
+    (void)file_read(&known, p->directories_file, SIZE_MAX / 2);
+    p->known = buf_bytes(&known);
+    p->directories = &found;
+    bool ok = unlink(p->directories_file) == 0 || errno == ENOENT;
+
+    if (ok)
+        ok = scan_tree(p, source, copy, st);
+    else
+        close(source);
+    if (ok)
+        write_directories(p->directories_file, buf_bytes(&found));
+    p->known = (struct bytes){0};
+    p->directories = NULL;
+    buf_deinit(&known);
+    buf_deinit(&found);
+    return ok;
+}
+
 /* ---- one directory ---- */
 
 static bool run_rsync(struct local_copy_pass *p, int view, const char *copy)
@@ -258,15 +306,13 @@ bool local_copy_directory(struct local_copy_pass *p, const char *path, const cha
     struct stat st;
     bool ok = view >= 0 && fstat(source, &st) == 0;
 
+    assert(!p->directories != !p->directories_file);
     p->bytes = 0;
     if (ok && p->reflinks)
         (void)mkdir(copy, 0700);
     if (ok)
-        ok = scan_directory(p, source, open(copy, DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
-                            /* depth= */ 0, identify_directory(FNV_INITIAL, "", &st));
-    if (ok && p->directories)
-        qsort(p->directories->data, p->directories->len / sizeof(uint64_t), sizeof(uint64_t),
-              compare_identities);
+        ok = p->directories_file ? scan_with_file(p, source, copy, &st)
+                                 : scan_tree(p, source, copy, &st);
     if (!ok)
         backup_job_fail(job, "cannot read %s: %s", path, strerror(errno));
     ok = ok && p->reserve(p->arg, p->bytes) && run_rsync(p, view, copy);
@@ -303,17 +349,19 @@ static bool check_space(void *arg, uint64_t bytes)
 static bool copy_all(struct local_copy_pass *p)
 {
     struct backup_job *job = p->job;
-    const char *copy = backup_job_path(job, BACKUP_COPY);
+    const char *copy = backup_job_path(job, BACKUP_COPY), *lists = backup_job_path(job, LISTS);
 
     p->since_s = read_stamp(job);
     p->reserve = check_space;
     p->arg = p;
     p->reflinks = true;
-    if (!backup_job_mkdir(job, copy))
+    if (!backup_job_mkdir(job, copy) || !backup_job_mkdir(job, lists))
         return false;
     for (uint32_t i = 0; i < job->order.parts_n; i++) {
         const struct backup_part *part = &job->order.parts[i];
 
+        p->directories_file =
+            arena_printf(&job->mem, "%s/" BYTES_FMT, lists, BYTES_ARG(part->name));
         if (!local_copy_directory(
                 p, backup_job_source(job, part),
                 arena_printf(&job->mem, "%s/" BYTES_FMT, copy, BYTES_ARG(part->name))))
@@ -352,6 +400,7 @@ static void warn_if_space_is_short(struct backup_job *job)
 bool local_copy_remove(struct backup_job *job)
 {
     return backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) &&
+           backup_job_remove(job, backup_job_path(job, LISTS)) &&
            backup_job_remove(job, backup_job_path(job, BACKUP_COPY));
 }
 

@@ -25,11 +25,12 @@ struct local_copy_pass {
     bool reflinks;   /* the copy shares the blocks of files; cleared once that fails */
     bool patches;    /* use local_copy_patch(); not for a live pass */
     int64_t since_s; /* files that have changed since then are copied */
-    /* Renaming a directory changes no time of its files. So if `directories` is set, it receives the identity of each
-     * one, and those that `known` lacks are copied in full. `known` is from the pass that has set `since_s`. */
+    /* Renaming a directory changes no time of its files. So `directories` receives the identity of each one, and
+     * those that `known` lacks are copied in full. `known` is from the previous pass, even if that was partial. */
     struct buf *directories;
     struct bytes known;
-    const char *const *excluded; /* as for tree_scan_is_excluded(), at most 4 */
+    const char *directories_file; /* instead of those two: keeps the list between processes */
+    const char *const *excluded;  /* as for tree_scan_is_excluded(), at most 4 */
     /* Called with the number of bytes about to be copied. To abort, it sets the job's error and returns false. */
     bool (*reserve)(void *arg, uint64_t bytes);
     void *arg;

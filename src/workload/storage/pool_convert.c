@@ -88,6 +88,7 @@ static bool copy_volume(struct pool_set *s, struct local_copy_pass *pass)
         return false;
     pass->job = job;
     pass->since_s = s->order->since_ms / 1000;
+    pass->directories_file = arena_printf(&job->mem, "%s/directories", private_dir(s));
     pass->reserve = reserve_space;
     pass->arg = s;
     if (ensure_generation(s) && (is_leaving_pool(s) || pool_set_allow_traversal(s)) &&

@@ -98,6 +98,7 @@ static bool run_copy_pass(struct mirror *m, struct local_copy_pass *pass)
 {
     pass->job = m->job;
     pass->since_s = m->since_s;
+    pass->directories_file = arena_printf(&m->job->mem, "%s/directories", m->directory);
     pass->excluded = working_files;
     pass->reserve = check_space;
     pass->arg = m;
