@@ -79,6 +79,19 @@ static void add_source(struct source_list *list, const struct object_scan *scan,
         list->items[list->count++] = source;
 }
 
+/* A copy that the standby cluster has not reported yet may be outdated too. */
+static bool is_copy_outdated(const struct object_scan *scan, const struct ulid *set,
+                             const struct copy_row *home)
+{
+    if (ulid_is_zero(&home->restored))
+        return false;
+    struct replica_report report =
+        replicas_read_data(scan->turn->state, scan->realm->name, scan->mem).report;
+    struct copy_snapshot copy = {.id = replicas_find_progress(&report, set).snapshot};
+
+    return copy_is_before_restore(home, &copy);
+}
+
 static void add_set(struct source_list *list, const struct object_scan *scan,
                     const struct volume *first)
 {
@@ -101,6 +114,10 @@ static void add_set(struct source_list *list, const struct object_scan *scan,
     source.problem = !node_is_alive(c, &first->home) ? bytes_str("its host is down")
                      : went_back ? bytes_str("its data went back in time: see `kith volumes` there")
                                  : home.error;
+    if (!went_back && is_copy_outdated(scan, &source.set, &home))
+        source.problem =
+            bytes_str(arena_printf(scan->mem, REALM_PROBLEM_OUTDATED "%s" BYTES_FMT,
+                                   source.problem.len ? ", and " : "", BYTES_ARG(source.problem)));
     add_source(list, scan, source);
 }
 

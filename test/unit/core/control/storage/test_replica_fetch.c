@@ -1,6 +1,8 @@
 /* A standby cluster. The test plays the active one, by writing the manifests that a gateway would receive. */
 #include "copy_cluster.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/federation/standby/realm_objects.h"
+#include "core/control/federation/standby/takeover_check.h"
 #include "core/control/storage/copy_verify.h"
 
 #include "test.h"
@@ -10,8 +12,9 @@ static const struct ulid set = {{1}}, generation = {{2}}, volume = {{3}}, active
 struct standby {
     struct world *w;
     struct pool_settings *disks;
-    struct ulid offered; /* the active cluster's newest snapshot */
-    unsigned holder;     /* of the first copy */
+    struct ulid offered;  /* the active cluster's newest snapshot */
+    unsigned holder;      /* of the first copy */
+    struct bytes problem; /* that the active cluster reports */
 };
 
 static void put_row(struct world *w, enum table_id table, struct bytes key, struct buf *value)
@@ -33,6 +36,7 @@ static void run_passes(struct standby *s, unsigned count)
         struct turn t = world_begin(&s->w->nodes[0]);
         struct replica_source source = {
             .set = set,
+            .problem = s->problem,
             .volumes = &(struct replica_volume){.id = volume, .name = bytes_str("aa")},
             .volumes_n = 1,
             .snapshot = {.id = turn_ulid(&t),
@@ -204,6 +208,118 @@ static void test_without_a_successor_the_copy_is_repaired_in_place(void **state)
     }
 }
 
+/* ---- outdated copies ---- */
+
+static struct realm find_realm(struct world *w)
+{
+    struct realm realm;
+
+    assert_true(realm_rows_find(w->nodes[0].state, bytes_str("shop"), &realm, &w->kept));
+    return realm;
+}
+
+/* Here the world is the active cluster. Returns the problem in its manifest, if the standby has this snapshot. */
+static struct bytes list_problem(struct world *w, struct ulid received)
+{
+    struct replica_progress progress = {.set = cluster_volume(w, 0, "aa")->pool.set,
+                                        .snapshot = received};
+    struct realm realm = find_realm(w);
+    struct buf value = {0};
+    struct bridge to;
+
+    realm_data_row_encode(
+        &value, &(struct realm_data_row){.report = {.epoch = 1, .sets = &progress, .sets_n = 1}});
+    put_row(w, TABLE_ID_BACKUP, replicas_data_key(realm.name, &w->kept), &value);
+    buf_deinit(&value);
+    struct turn t = world_begin(&w->nodes[0]);
+
+    assert_true(bridge_rows_find(&t, realm.row.bridge, &to, &w->kept));
+    struct replica_manifest manifest =
+        realm_objects_list_data(&w->nodes[0].control->context, &t, &realm, &to, &w->kept);
+
+    world_finish(&w->nodes[0], &t);
+    assert_int_equal(manifest.sources_n, 1);
+    return arena_bytes(&w->kept, manifest.sources->problem);
+}
+
+static struct copy_row read_home_row(struct world *w)
+{
+    const struct volume *v = cluster_volume(w, 0, "aa");
+
+    return copy_row_of(w->nodes[0].state, &v->home, &v->pool.set, &w->kept);
+}
+
+static void mark_as_restored(struct world *w)
+{
+    const struct volume *v = cluster_volume(w, 0, "aa");
+    struct copy_key key = copy_key(&v->home, &v->pool.set);
+    struct copy_row row = read_home_row(w);
+    struct turn t = world_begin(&w->nodes[0]);
+    struct buf value = {0};
+
+    row.restored = turn_ulid(&t);
+    world_finish(&w->nodes[0], &t);
+    copy_row_encode(&value, &row);
+    put_row(w, TABLE_ID_COPY, bytes_of(key.b, sizeof(key.b)), &value);
+    buf_deinit(&value);
+}
+
+static struct world *begin_active(void)
+{
+    struct world *w = cluster_new(1);
+    struct service_spec spec = cluster_spec(w, "db", "a", 0, /* manual= */ false);
+    struct buf value = {0};
+
+    bridge_row_encode(&value, &(struct bridge_row){.cluster = {{5}}});
+    put_row(w, TABLE_ID_BRIDGE, bytes_str("us"), &value);
+    realm_row_encode(&value, &(struct realm_row){.bridge = bytes_str("us"),
+                                                 .epoch = 1,
+                                                 .active = true,
+                                                 .services = &spec.name,
+                                                 .services_n = 1,
+                                                 .interval_ms = REPLICA_INTERVAL_MS});
+    put_row(w, TABLE_ID_REALM, bytes_str("shop"), &value);
+    buf_deinit(&value);
+    assert_non_null(
+        world_question(w, 0, WIRE_APPLY, &(struct apply){.specs = &spec, .specs_n = 1}));
+    world_pass(w, 3 * CLUSTER_EVERY);
+    return w;
+}
+
+/* Returns what prevents an automatic takeover, and one with --lost. */
+static const char *find_fatal_obstacle(struct standby *s, struct bytes problem)
+{
+    s->problem = problem;
+    run_passes(s, 1);
+    struct realm realm = find_realm(s->w);
+    struct turn t = world_begin(&s->w->nodes[0]);
+    struct bytes fatal =
+        takeover_check(&s->w->nodes[0].control->context, &t, &realm, &s->w->kept).fatal;
+
+    world_finish(&s->w->nodes[0], &t);
+    return arena_str(&s->w->kept, fatal);
+}
+
+static void test_a_copy_from_before_a_restore_does_not_take_over(void **state)
+{
+    (void)state;
+    struct world *active = begin_active();
+    struct standby s = begin(1);
+    struct ulid before = read_home_row(active).snapshot.id;
+
+    assert_false(ulid_is_zero(&before));
+    assert_string_equal(find_fatal_obstacle(&s, list_problem(active, before)), "");
+    mark_as_restored(active);
+    assert_string_equal(find_fatal_obstacle(&s, list_problem(active, before)),
+                        "the copy of the volume aa is outdated: in the active cluster, "
+                        "a restore or an import has replaced the data since the last copy");
+    world_pass(active, 3 * CLUSTER_EVERY);
+    assert_string_equal(
+        find_fatal_obstacle(&s, list_problem(active, read_home_row(active).snapshot.id)), "");
+    cluster_free(s.w);
+    cluster_free(active);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +327,7 @@ int main(void)
         cmocka_unit_test(test_another_host_takes_a_copy_that_is_damaged_again),
         cmocka_unit_test(test_a_damaged_copy_stays_until_its_successor_is_verified),
         cmocka_unit_test(test_a_successor_without_space_is_passed_over),
+        cmocka_unit_test(test_a_copy_from_before_a_restore_does_not_take_over),
         cmocka_unit_test(test_a_successor_keeps_trying),
         cmocka_unit_test(test_without_a_successor_the_copy_is_repaired_in_place),
     };
