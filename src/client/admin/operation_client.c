@@ -47,7 +47,10 @@ static void print_progress(struct operation_client *c, const struct operation_in
     }
     if (operation_is_open(info->state) && reason.len && hash64(reason) != c->wait_hash &&
         clock_now_us() - c->last_line_us >= EXPLAIN_DELAY) {
-        kith_progress(BYTES_FMT, BYTES_ARG(reason));
+        if (info->problem.len && info->remedy.len)
+            kith_progress(BYTES_FMT ". " BYTES_FMT, BYTES_ARG(reason), BYTES_ARG(info->remedy));
+        else
+            kith_progress(BYTES_FMT, BYTES_ARG(reason));
         c->wait_hash = hash64(reason);
     }
 }

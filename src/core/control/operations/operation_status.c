@@ -33,8 +33,9 @@ static struct problem find_obstacle(const struct catalog *c, const struct operat
                                     struct arena *mem)
 {
     if (row->needs_majority && !quorum_has_majority(quorum_of(c)))
-        return (struct problem){"is paused without a majority of the voters",
-                                "Start the missing hosts, which `kith members` lists."};
+        return (struct problem){
+            "is paused without a majority of the voters",
+            "Start the missing hosts, which `kith members` lists. If they are permanently lost, see `kith cluster voters reset`."};
     if (!node_is_alive(c, &row->coordinator))
         return (struct problem){
             arena_printf(mem, "is paused, because " BYTES_FMT " is down",

@@ -237,6 +237,24 @@ static bool authorize_apply(const struct operation *op, struct incoming in,
     return is_allowed;
 }
 
+/* Only a majority can replace a volume. Otherwise the recovery would wait, and begin whenever one is back. */
+static void check_majority(struct operation *op)
+{
+    const struct catalog *c = &op->control->context.catalog;
+    bool replaces_volumes = false;
+
+    for (uint32_t k = 0; k < op->row.slots_n; k++)
+        replaces_volumes |= op->row.slots[k].lost_volume.len > 0;
+    if (op->row.error.len || !replaces_volumes || quorum_has_majority(quorum_of(c)))
+        return;
+    op->row.error_code = FAIL_CODE_NO_MAJORITY;
+    operation_fail(
+        op, "%s",
+        quorum_describe(
+            op->mem, c,
+            "nothing was changed, because new volumes need a majority of the voters: ", ""));
+}
+
 static void handle_restore(struct control *c, struct turn *t, const struct incoming *in,
                            const struct start_restore *request, struct arena *mem)
 {
@@ -254,6 +272,7 @@ static void handle_restore(struct control *c, struct turn *t, const struct incom
     if (respond_if_repeated(&op, in))
         return;
     restore_plan_select(&op);
+    check_majority(&op);
     start_and_respond(&op, in);
 }
 
