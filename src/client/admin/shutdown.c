@@ -1,6 +1,7 @@
 #include "client/admin/shutdown.h"
 
 #include "client/diagnose/tcp_probe.h"
+#include "core/wire/gen/backup.h"
 
 #include <string.h>
 
@@ -152,6 +153,38 @@ int shutdown_await_daemons(struct connection *conn, const struct shutdown_daemon
 
 /* ---- data ---- */
 
+/* Returns the remedy that loses the least data, followed by a separator, or "". */
+static const char *advise_on_volume(const struct volume_info *v, struct arena *mem)
+{
+    for (uint32_t k = 0; k < v->copies_n; k++) {
+        if (v->copies[k].up && v->copies[k].time_ms)
+            return arena_printf(
+                mem, "`kith volume promote " BYTES_FMT "` continues with a standby copy; ",
+                BYTES_ARG(v->name));
+    }
+    if (!v->backup_ms)
+        return "";
+    return arena_printf(mem, "`kith restore %s" BYTES_FMT " --lost` continues from its backup; ",
+                        v->stack.len ? "-p " : "",
+                        BYTES_ARG(v->stack.len ? v->stack : v->services[0]));
+}
+
+static const char *advise_on_directory(struct connection *conn, const struct data_info *d)
+{
+    const struct backup_list *all =
+        connection_query(conn, WIRE_GET_BACKUPS, &(struct get_backups){d->service},
+                         WIRE_BACKUP_LIST, QUERY_TIMEOUT_MS);
+
+    for (uint32_t k = 0; all && k < all->backups_n; k++) {
+        if (all->backups[k].saved_ms && bytes_equal(all->backups[k].slot, d->slot))
+            return arena_printf(conn->mem,
+                                "`kith restore " BYTES_FMT "/" BYTES_FMT
+                                " --lost` continues from their backup; ",
+                                BYTES_ARG(d->service), BYTES_ARG(d->slot));
+    }
+    return "";
+}
+
 static uint32_t warn_of_volumes(struct connection *conn, const char *host)
 {
     const struct volume_list *all = connection_query(
@@ -173,9 +206,9 @@ static uint32_t warn_of_volumes(struct connection *conn, const char *host)
         }
         kith_progress(
             "the volume " BYTES_FMT
-            " is on that host, and services that mount it wait; `kith volume move " BYTES_FMT
+            " is on that host, and services that mount it wait; %s`kith volume move " BYTES_FMT
             " --empty` continues without its data",
-            BYTES_ARG(v->name), BYTES_ARG(v->name));
+            BYTES_ARG(v->name), advise_on_volume(v, conn->mem), BYTES_ARG(v->name));
     }
     return count;
 }
@@ -211,10 +244,10 @@ uint32_t shutdown_warn_of_data(struct connection *conn, const char *host)
         waiting++;
         kith_progress(
             "the data of " BYTES_FMT "/" BYTES_FMT " are on " BYTES_FMT
-            ", and the slot waits for that host; to start it without them, run `kith instance move " BYTES_FMT
+            ", and the slot waits for that host; %sto start it without them, run `kith instance move " BYTES_FMT
             "/" BYTES_FMT " --empty`",
             BYTES_ARG(d->service), BYTES_ARG(d->slot), BYTES_ARG(d->node_name),
-            BYTES_ARG(d->service), BYTES_ARG(d->slot));
+            advise_on_directory(conn, d), BYTES_ARG(d->service), BYTES_ARG(d->slot));
     }
     return waiting;
 }

@@ -189,6 +189,25 @@ static void check_lost_writes(struct findings *f, const struct volume_info *v)
     }
 }
 
+static void report_lost_volume(struct findings *f, const struct volume_info *v)
+{
+    const char *advice =
+        v->backup_ms
+            ? FINDINGS_ADVICE(
+                  f,
+                  "Bring the host back. If it is lost, run `kith restore %s" BYTES_FMT " --lost`.",
+                  v->stack.len ? "-p " : "", BYTES_ARG(v->stack.len ? v->stack : v->services[0]))
+            : "Bring the host back, or see `kith volume move --help`.";
+
+    if (v->host_state == MEMBER_STATE_UNKNOWN)
+        findings_add(f, FINDING_FAILED, "volumes", advice,
+                     BYTES_FMT " is on a host that is not in the cluster", BYTES_ARG(v->name));
+    else
+        findings_add(f, FINDING_FAILED, "volumes", advice,
+                     BYTES_FMT " is on " BYTES_FMT ", which is %s", BYTES_ARG(v->name),
+                     BYTES_ARG(v->host), member_state_name(v->host_state));
+}
+
 static void check_volumes(struct findings *f, const void *response, int64_t now_ms)
 {
     (void)now_ms;
@@ -223,10 +242,7 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
             findings_add(f, FINDING_FAILED, "volumes", "See `kith volumes`.",
                          BYTES_FMT ": " BYTES_FMT, BYTES_ARG(v->name), BYTES_ARG(v->problem));
         else if (v->host_state != MEMBER_STATE_ALIVE)
-            findings_add(f, FINDING_FAILED, "volumes",
-                         "Bring the host back, or see `kith volume move --help`.",
-                         BYTES_FMT " is on " BYTES_FMT ", which is %s", BYTES_ARG(v->name),
-                         BYTES_ARG(v->host), member_state_name(v->host_state));
+            report_lost_volume(f, v);
         else
             continue;
         findings_set_subject(f, v->name,

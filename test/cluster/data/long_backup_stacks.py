@@ -77,9 +77,12 @@ def expect_restored(lab):
 def a_dead_host_is_replaced(lab):
     """While the host is down, the restore says what to do. Nothing runs on the empty volumes."""
     victim = lab.holder("shop-app")
+    lab.refusal("`kith restore -p shop --lost` continues from its backup", "host", "rm", victim.name)  # it warns before it asks
     lab.cluster.hosts.silence(victim.number)
     victim.kill_host()
     lab.await_state("shop-app", "unavailable")
+    status = lab.cluster.running()[0].kith("status", check=False).stdout
+    expect_in("the advice", "If the host is lost, `kith restore -p shop --lost`", status)
     lab.refusal("--lost", "restore", "shop-app")
     lab.refusal("--all", "restore", "-p", "shop")
     lab.refusal("--lost restores only", "restore", "-p", "shop", "--all")

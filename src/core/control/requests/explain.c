@@ -1,5 +1,6 @@
 #include "core/control/requests/explain.h"
 
+#include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/commands/cmd_txn.h"
 #include "core/control/common/image_rows.h"
@@ -78,10 +79,75 @@ static const struct placement *find_unhealthy_slot(const struct context *c, cons
     return NULL;
 }
 
+const char *explain_lost_data(const struct catalog *c, const struct service *s,
+                              const struct slot *slot, struct arena *mem)
+{
+    const struct service_spec *spec = s->has_backup ? serving_spec(c, s) : NULL;
+
+    if (!spec || !spec->backup || !backup_status_of(c->state, &s->id, slot, mem).saved_ms)
+        return "";
+    /* The services of a stack may have tied volumes, which are restored only together. */
+    return arena_printf(mem,
+                        "If the host is lost, `kith restore %s" BYTES_FMT
+                        " --lost` starts it elsewhere from its backup. ",
+                        spec->stack.name.len ? "-p " : "",
+                        BYTES_ARG(spec->stack.name.len ? spec->stack.name : s->row.name));
+}
+
+/* Any of the services that share a volume may back it up. */
+static const char *advise_volume_restore(const struct catalog *c, const struct service *s,
+                                         const struct volume *v, struct arena *mem)
+{
+    struct volume_group group = volumes_group(c, v->name, mem);
+    struct slot first = slot_ordinal(0);
+    const char *advice = explain_lost_data(c, s, &first, mem);
+
+    for (uint32_t k = 0; !*advice && k < group.services_n; k++) {
+        if (spec_mounts_volume(serving_spec(c, group.services[k]), v->name))
+            advice = explain_lost_data(c, group.services[k], &first, mem);
+    }
+    return advice;
+}
+
+static void explain_volume(struct buf *text, const struct catalog *c, const struct service *s,
+                           const struct volume *v, struct arena *mem)
+{
+    const char *name = arena_str(mem, v->name), *restore = advise_volume_restore(c, s, v, mem);
+    bool has_standby = false, has_live_standby = false;
+
+    for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
+        has_standby |= members_get(c->members, &v->pool.standbys[k]) != NULL;
+        has_live_standby |= node_is_alive(c, &v->pool.standbys[k]);
+    }
+    buf_printf(text, "the volume %s is on " BYTES_FMT ", which is down", name,
+               BYTES_ARG(node_display_name(c, &v->home)));
+    if (has_live_standby) {
+        buf_printf(text,
+                   ": `kith volumes` shows whether a standby takes over, and what its copy lacks. "
+                   "If none does, `kith volume promote %s` continues with the newest copy",
+                   name);
+        return;
+    }
+    if (has_standby)
+        buf_printf(text, ", and so are its standbys. %sIt waits until one of them returns",
+                   restore);
+    else if (v->pool.realm.len)
+        buf_printf(
+            text,
+            ". In the standby cluster, `kith realm takeover " BYTES_FMT
+            " --force` continues with its copy. %s`kith volume move %s --empty` starts here without data",
+            BYTES_ARG(v->pool.realm), restore, name);
+    else
+        buf_printf(
+            text,
+            ": it waits for that host. %s`kith volume move %s --empty` starts it elsewhere with an empty volume",
+            restore, name);
+}
+
 /* Explains a slot that is bound to a host that is down. Returns false for any other slot. */
 static bool explain_data(struct buf *text, const struct scheduler *scheduler,
                          const struct context *c, const struct service *s,
-                         const struct placement *p)
+                         const struct placement *p, struct arena *mem)
 {
     struct turn now = {0};
     struct ulid data_host;
@@ -94,34 +160,8 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
     const struct volume *volume = slot_data_find_pinning_volume(&c->catalog, s);
     struct buf slot = {0};
 
-    if (volume && ulid_equal(&volume->home, &data_host) && volume->pool.standbys_n) {
-        buf_printf(
-            text,
-            "the volume " BYTES_FMT " is on " BYTES_FMT ", which is down: `kith volumes` shows "
-            "whether a standby takes over, and what its copy lacks. If none does, `kith volume promote " BYTES_FMT
-            "` continues with the newest copy",
-            BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &data_host)),
-            BYTES_ARG(volume->name));
-        return true;
-    }
-    if (volume && ulid_equal(&volume->home, &data_host) && volume->pool.realm.len) {
-        buf_printf(text,
-                   "the volume " BYTES_FMT " is on " BYTES_FMT
-                   ", which is down. In the standby cluster, `kith realm takeover " BYTES_FMT
-                   " --force` continues with its copy. `kith volume move " BYTES_FMT
-                   " --empty` starts here without data",
-                   BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &data_host)),
-                   BYTES_ARG(volume->pool.realm), BYTES_ARG(volume->name));
-        return true;
-    }
     if (volume && ulid_equal(&volume->home, &data_host)) {
-        buf_printf(
-            text,
-            "the volume " BYTES_FMT " is on " BYTES_FMT
-            ", which is down: it waits for that host. `kith volume move " BYTES_FMT
-            " --empty` starts it elsewhere with an empty volume, and `kith restore` then brings back a backup",
-            BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &data_host)),
-            BYTES_ARG(volume->name));
+        explain_volume(text, &c->catalog, s, volume, mem);
         return true;
     }
     if (!slot_data_is_persistent(&c->catalog, s, p)) {
@@ -135,9 +175,10 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
     slot_print(&slot, &p->slot);
     buf_printf(text,
                "its data is on " BYTES_FMT
-               ", which is down: it waits for that host. `kith instance move " BYTES_FMT
+               ", which is down: it waits for that host. %s`kith instance move " BYTES_FMT
                "/%s --empty` starts it elsewhere without the data",
-               BYTES_ARG(node_display_name(&c->catalog, &data_host)), BYTES_ARG(s->row.name),
+               BYTES_ARG(node_display_name(&c->catalog, &data_host)),
+               explain_lost_data(&c->catalog, s, &p->slot, mem), BYTES_ARG(s->row.name),
                buf_cstr(&slot));
     buf_deinit(&slot);
     return true;
@@ -223,7 +264,7 @@ struct bytes explain_problem(const struct scheduler *scheduler, const struct con
                 BYTES_ARG(s->row.name));
         else if (placement_is_responding(&c->catalog, p))
             buf_str(&text, "responds, but its host's daemon is down");
-        else if (explain_data(&text, scheduler, c, s, p))
+        else if (explain_data(&text, scheduler, c, s, p, mem))
             ;
         else if (!node_is_alive(&c->catalog, &p->row.node) &&
                  !host_fit_exists(&c->catalog, s, ranking))

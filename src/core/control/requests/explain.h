@@ -23,6 +23,10 @@ struct bytes explain_broken_rule(const struct catalog *c, const struct service *
 struct bytes explain_blocked_update(const struct catalog *c, const struct service *s,
                                     struct ranking *ranking);
 
+/* Returns a sentence that advises `kith restore --lost`, with a trailing space, or "" if the slot has no backup. */
+const char *explain_lost_data(const struct catalog *c, const struct service *s,
+                              const struct slot *slot, struct arena *mem);
+
 /* Appends a clause about the host with the data that the instance's next version needs, if that is another host. */
 void explain_next_data_host(struct buf *out, const struct catalog *c, const struct instance *i);
 

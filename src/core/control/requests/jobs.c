@@ -3,6 +3,7 @@
 #include "core/control/common/context.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/job_runs.h"
+#include "core/control/requests/explain.h"
 #include "core/control/requests/text_reply.h"
 #include "lib/calendar/civil.h"
 
@@ -173,6 +174,7 @@ void jobs_explain(struct text_reply *l, struct context *c, struct turn *t, const
 {
     struct arena mem = {0};
     struct job_info *runs;
+    struct slot first = slot_ordinal(0);
     struct ulid data_host;
 
     (void)list_runs(c, t, s, &mem, &runs);
@@ -183,10 +185,10 @@ void jobs_explain(struct text_reply *l, struct context *c, struct turn *t, const
     if (job_runs_is_waiting_for_data(&c->catalog, s, &data_host))
         text_reply_add(l,
                        "no run can start: its data is on " BYTES_FMT
-                       ", which is down; `kith instance move " BYTES_FMT
+                       ", which is down. %s`kith instance move " BYTES_FMT
                        " --empty` continues without the data",
                        BYTES_ARG(node_display_name(&c->catalog, &data_host)),
-                       BYTES_ARG(s->row.name));
+                       explain_lost_data(&c->catalog, s, &first, &mem), BYTES_ARG(s->row.name));
     else if (s->row.desired != DESIRED_RUNNING)
         text_reply_add(l, "no run starts while it is stopped");
     else if (runs[0].next_ms)

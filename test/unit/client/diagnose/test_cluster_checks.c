@@ -2,6 +2,7 @@
 #include "core/wire/gen/alert.h"
 #include "core/wire/gen/bridge.h"
 #include "core/wire/gen/telemetry.h"
+#include "core/wire/gen/volume.h"
 
 #include <string.h>
 
@@ -112,6 +113,28 @@ static void a_host_without_members_has_not_joined(void **state)
     findings_deinit(&f);
 }
 
+static void a_lost_volume_with_a_backup_is_to_be_restored(void **state)
+{
+    (void)state;
+    struct bytes service = bytes_str("shop-media");
+    struct volume_info volume = {.name = bytes_str("shop_uploads"),
+                                 .stack = bytes_str("shop"),
+                                 .host = bytes_str("?"),
+                                 .services = &service,
+                                 .services_n = 1,
+                                 .backup_ms = 1};
+    struct findings f = {0};
+    struct buf out = {0};
+
+    check_named("volumes")->evaluate(&f, &(struct volume_list){.volumes = &volume, .volumes_n = 1},
+                                     0);
+    findings_print(&out, &f);
+    assert_non_null(strstr(buf_cstr(&out), "shop_uploads is on a host that is not in the cluster"));
+    assert_non_null(strstr(buf_cstr(&out), "`kith restore -p shop --lost`"));
+    buf_deinit(&out);
+    findings_deinit(&f);
+}
+
 static void a_problem_and_its_alert_count_once(void **state)
 {
     (void)state;
@@ -209,6 +232,7 @@ int main(void)
         cmocka_unit_test(a_failing_export_is_a_warning_for_a_minute),
         cmocka_unit_test(a_missing_permission_is_no_failure_but_silence_is),
         cmocka_unit_test(a_host_without_members_has_not_joined),
+        cmocka_unit_test(a_lost_volume_with_a_backup_is_to_be_restored),
         cmocka_unit_test(a_problem_and_its_alert_count_once),
         cmocka_unit_test(a_service_between_two_crashes_is_not_called_healthy),
         cmocka_unit_test(an_uncounted_alert_is_not_printed_as_a_warning),

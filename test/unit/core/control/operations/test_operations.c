@@ -265,6 +265,39 @@ static void lost_data_are_restored_before_anything_starts(void **state)
                     /* has_home= */ false);
 }
 
+static void a_recovery_without_a_majority_is_refused(void **state)
+{
+    (void)state;
+    struct scene s = set_up(3, /* has_snapshots= */ false);
+
+    cluster_power_off(s.w, s.home);
+    cluster_power_off(s.w, s.observer);
+    world_pass(s.w, 4 * SETTLE);
+    assert_null(world_question(
+        s.w, s.coordinator, WIRE_START_RESTORE,
+        &(struct start_restore){.id = s.id, .stack = bytes_str("shop"), .lost = true}));
+    assert_true(world_refused(s.w, "nothing was changed"));
+    assert_true(world_refused(s.w, "kith cluster voters reset"));
+    assert_null(operation_rows_find(s.w->nodes[s.coordinator].state, &s.id, &s.w->kept));
+    cluster_free(s.w);
+}
+
+static void a_lost_host_is_explained_with_the_restore_first(void **state)
+{
+    (void)state;
+    struct scene s = set_up(5, /* has_snapshots= */ false);
+
+    cluster_power_off(s.w, s.home);
+    world_pass(s.w, SETTLE);
+    const struct services *found =
+        ask(&s, s.observer, WIRE_GET_SERVICES, &(struct get_services){.service = s.specs[0].name});
+
+    assert_has(
+        &s, found->services->problem,
+        "`kith restore -p shop --lost` starts it elsewhere from its backup. `kith volume move shop_db --empty`");
+    cluster_free(s.w);
+}
+
 /* A hold that stayed would stop the service at its next start, and advise a restore of its intact data. */
 static void data_that_return_during_a_pause_stay_in_use(void **state)
 {
@@ -486,6 +519,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stack_is_restored_exactly_once),
         cmocka_unit_test(lost_data_are_restored_before_anything_starts),
+        cmocka_unit_test(a_recovery_without_a_majority_is_refused),
+        cmocka_unit_test(a_lost_host_is_explained_with_the_restore_first),
         cmocka_unit_test(data_that_return_during_a_pause_stay_in_use),
         cmocka_unit_test(a_new_stack_starts_only_on_its_backups),
         cmocka_unit_test(half_a_restore_is_reported_until_another_succeeds),
