@@ -1,6 +1,7 @@
 #include "core/control/storage/backup_runs.h"
 
 #include "core/control/catalog/copy_rows.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/restore_holds.h"
@@ -660,11 +661,28 @@ static void bind_restored_directory(const struct slot_ctx *v)
     local_instance_publish(v->c, v->t, i);
 }
 
+/* A volume that has replaced a lost one has another id, but the same backups. */
+static void cover_replacements(struct slot_ctx *v)
+{
+    const struct volumes *all = &v->c->catalog.volumes;
+    struct ulid *ids = arena_array(v->mem, v->status.volumes_n + 1, sizeof(*ids));
+
+    for (uint32_t k = 0; k < v->status.volumes_n; k++) {
+        const struct volume *saved = volumes_get(all, &v->status.volumes[k]);
+        const struct volume *current =
+            saved ? volumes_find(all, inventory_original_name(saved)) : NULL;
+
+        ids[k] = current ? current->id : v->status.volumes[k];
+    }
+    v->status.volumes = ids;
+}
+
 static void on_replaced(struct slot_ctx *v)
 {
     const char *what = arena_str(v->mem, v->status.result);
 
     bind_restored_directory(v);
+    cover_replacements(v);
     add_journal_entry(v, "restored", what);
     v->status.restored = true;
     if (v->status.wal.state != WAL_STATE_UNKNOWN)

@@ -265,6 +265,20 @@ static void lost_data_are_restored_before_anything_starts(void **state)
                     /* has_home= */ false);
 }
 
+/* Otherwise the status advises adding `backup` until the next one. */
+static void a_recovered_volume_has_its_backup(void **state)
+{
+    (void)state;
+    struct scene s = set_up(5, /* has_snapshots= */ false);
+    int64_t saved_ms = cluster_info(s.w, s.observer, "shop_db")->backup_ms;
+
+    assert_true(saved_ms > 0);
+    start_recovery(&s);
+    assert_int_equal(await_end(&s)->error.len, 0);
+    assert_int_equal(cluster_info(s.w, s.observer, "shop_db")->backup_ms, saved_ms);
+    cluster_free(s.w);
+}
+
 static void a_recovery_without_a_majority_is_refused(void **state)
 {
     (void)state;
@@ -519,6 +533,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stack_is_restored_exactly_once),
         cmocka_unit_test(lost_data_are_restored_before_anything_starts),
+        cmocka_unit_test(a_recovered_volume_has_its_backup),
         cmocka_unit_test(a_recovery_without_a_majority_is_refused),
         cmocka_unit_test(a_lost_host_is_explained_with_the_restore_first),
         cmocka_unit_test(data_that_return_during_a_pause_stay_in_use),
