@@ -125,7 +125,7 @@ static void describe_loss(struct text_reply *l, const struct context *c, const s
 {
     struct impact *analysis = impact_new(&c->catalog, &l->mem);
 
-    describe_totals(l, "if this were lost", w);
+    describe_totals(l, "instances after that loss", w);
     describe_quorum_loss(l, c, w);
     describe_slots(l, c, w, /* moving= */ false);
     describe_impact(l, analysis, w, /* transient= */ false);

@@ -71,7 +71,7 @@ static void reset_voter_set(struct context *c, struct turn *t, const struct inco
     if (!force) {
         turn_fail(
             t, in, FAIL_CODE_REJECTED,
-            "nothing was changed. This would make %s the only voters, without a majority. " RISKS,
+            "nothing was changed. This would reduce the voters to %s, without the consent of a majority. " RISKS,
             names);
         return;
     }

@@ -160,7 +160,7 @@ static void sole_survivor_of_two_voters_decides_nothing(void **state)
     world_forget(w, 0, 1);
     assert_false(decides(w, 1, "a"));
     assert_false(reset(w, 1, /* force= */ false));
-    assert_true(world_refused(w, "make b the only voters") && world_refused(w, "second majority"));
+    assert_true(world_refused(w, "reduce the voters to b,") && world_refused(w, "second majority"));
     assert_false(decides(w, 1, "a"));
     assert_true(reset(w, 1, /* force= */ true));
     assert_true(decides(w, 1, "a") && all_have(w, 1));
