@@ -19,6 +19,7 @@ VARYING = re.compile("|".join([
     r"\b[\d.]+ ?(?:[KMGT]iB|[kMG]?B|bytes)\b",  # a size
     r"\b[\d.]+ %",  # a measured share
     r"(?<=\.old-)\w+",  # a replaced volume
+    r"(?<=--rehearsal-)\w+",  # the stack of a rehearsal
     r"(?<=\bKith )\d\S+",  # a version
     r"(?<=\bon )[a-f]\b"]))  # the host that the scheduler has chosen
 HOST_NAMES = "host names"  # in `varying`: any host may stand in for another, in every line
