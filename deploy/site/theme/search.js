@@ -7,8 +7,9 @@
 
     const SHOWN = 25;
     const EXCERPT_WORDS = 40;
-    /* What a reader of the manual rarely wants: the history, and the internals. */
+    /* A reader rarely wants the history or the internals. */
     const MINOR = /^(releases|architecture)\.html|^internals\//;
+    const QUOTED_WORDS = 4; /* so many in a row on a troubleshooting page are probably its quotation of a message */
 
     const {lunr, manualSections} = /** @type {{lunr: any, manualSections: Section[]}} */ (/** @type {unknown} */ (window));
 
@@ -56,7 +57,8 @@
         return hits.map(({ref, score}) => {
             const section = manualSections[Number(ref)];
             const run = longestRun(wordsOf(query), wordsOf(section.title + " " + section.text)).length;
-            return {section, score: score * Math.max(1, run) * (MINOR.test(section.location) ? 0.3 : 1)};
+            const isQuoted = run >= QUOTED_WORDS && section.location.startsWith("troubleshooting/");
+            return {section, score: Math.sqrt(score) * Math.max(1, run) * (MINOR.test(section.location) ? 0.5 : isQuoted ? 3 : 1)};
         }).sort((a, b) => b.score - a.score).map((hit) => hit.section);
     }
 

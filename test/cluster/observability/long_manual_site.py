@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The manual as a site, in Chromium without a network: from its directory, and from the dashboard."""
+import contextlib
 import html.parser
 import os
 import pathlib
@@ -97,10 +98,11 @@ def provoke_errors(cluster):
         return fail("apply", str(file), "--wait", "--timeout", "5s")
 
     yield fail("status", addr=os.path.join(cluster.folder, "missing.sock")), "no kithd is running here"
-    yield fail("status", "--token", "kith_short"), "was all of it copied"
+    with contextlib.chdir(cluster.folder):
+        yield fail("deploy"), "there is no compose.yaml"
     yield deploy("environment: {PASSWORD: '${DB_PASSWORD:?}'}"), "set it in the environment or in .env"
-    yield deploy("x-kith: {ingres: shop.example}"), "unknown key"
-    yield deploy("volume_driver: nfs"), "cannot be honoured"
+    yield deploy("x-kith: {ingres: shop.example}"), "did you mean"
+    yield deploy("blkio_config: {weight: 300}"), "cannot be honoured"
     yield fail("bus", "send", "mail", "hello"), "kith bus on"
     yield apply("service: keyed\nrun: {exec: [sleep, '1000']}\nsecrets: {KEY: api-key}"), "there is no secret"
     yield apply("service: large\nrun: {exec: [sleep, '1000']}\nresources: {memory: 900GiB}"), "no host has room"
