@@ -80,7 +80,8 @@ def render(page: str, results: list[Result]) -> str:
         lines = [["measurement", "Kith", "compared with", "n", "benchmark"], ["---"] * 5]
         for title, benchmark, case, measurement in CONFIG["tables"][found[2]]:
             result = by_key[benchmark, case, measurement]
-            other = f"{result['peer']}: {result['peer_result']}" if result["peer_result"] else ""
+            is_other_product = result["peer_result"] and not re.search(r"Kith \d", result["peer"])  # the page has only this release
+            other = f"{result['peer']}: {result['peer_result']}" if is_other_product else ""
             lines.append([title, result["kith"], other, result["n"], f"`{benchmark}`"])
         return found[1] + "".join("| " + " | ".join(line) + " |\n" for line in lines) + found[3]
 
