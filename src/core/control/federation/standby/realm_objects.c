@@ -114,10 +114,12 @@ static void add_set(struct source_list *list, const struct object_scan *scan,
     source.problem = !node_is_alive(c, &first->home) ? bytes_str("its host is down")
                      : went_back ? bytes_str("its data went back in time: see `kith volumes` there")
                                  : home.error;
-    if (!went_back && is_copy_outdated(scan, &source.set, &home))
-        source.problem =
-            bytes_str(arena_printf(scan->mem, REALM_PROBLEM_OUTDATED "%s" BYTES_FMT,
-                                   source.problem.len ? ", and " : "", BYTES_ARG(source.problem)));
+    source.outdated = !went_back && is_copy_outdated(scan, &source.set, &home);
+    if (source.outdated)
+        source.problem = bytes_str(arena_printf(
+            scan->mem,
+            "a restore or an import has replaced the data since the last copy%s" BYTES_FMT,
+            source.problem.len ? ", and " : "", BYTES_ARG(source.problem)));
     add_source(list, scan, source);
 }
 

@@ -8,10 +8,6 @@
 #include "core/control/federation/bridge_rows.h"
 #include "core/wire/stream_names.h"
 
-/* A source's `problem` starts with this while the standby cluster's copy is outdated (storage/copy_home.h). The standby
- * cluster compares the text, so it must not change. */
-#define REALM_PROBLEM_OUTDATED "a restore or an import has replaced the data since the last copy"
-
 struct realm_object {
     const char *subject; /* KIND:NAME */
     struct ulid host;    /* a live host that has it, or zero */

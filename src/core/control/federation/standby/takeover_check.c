@@ -3,7 +3,6 @@
 #include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_data.h"
-#include "core/control/federation/standby/realm_objects.h"
 #include "core/control/network/port_claims.h"
 #include "core/control/placement/ranking.h"
 #include "core/control/stacks/release_rows.h"
@@ -94,7 +93,7 @@ static void check_volume(struct check *k, const struct replica_source *source,
     else if (!node_is_alive(c, &copy->node))
         add_obstacle(k, FATAL, "the copy of the volume %s is on " BYTES_FMT ", which is down", name,
                      BYTES_ARG(node_display_name(c, &copy->node)));
-    else if (bytes_starts(source->problem, bytes_str(REALM_PROBLEM_OUTDATED)))
+    else if (source->outdated)
         add_obstacle(k, FATAL, "the copy of the volume %s is outdated%s", name, cause);
     else if (awaits_repair(k, &copy->row) && !*cause)
         return;

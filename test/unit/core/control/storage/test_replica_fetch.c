@@ -12,9 +12,9 @@ static const struct ulid set = {{1}}, generation = {{2}}, volume = {{3}}, active
 struct standby {
     struct world *w;
     struct pool_settings *disks;
-    struct ulid offered;  /* the active cluster's newest snapshot */
-    unsigned holder;      /* of the first copy */
-    struct bytes problem; /* that the active cluster reports */
+    struct ulid offered;          /* the active cluster's newest snapshot */
+    unsigned holder;              /* of the first copy */
+    struct replica_source listed; /* the problem that the active cluster reports */
 };
 
 static void put_row(struct world *w, enum table_id table, struct bytes key, struct buf *value)
@@ -36,7 +36,8 @@ static void run_passes(struct standby *s, unsigned count)
         struct turn t = world_begin(&s->w->nodes[0]);
         struct replica_source source = {
             .set = set,
-            .problem = s->problem,
+            .problem = s->listed.problem,
+            .outdated = s->listed.outdated,
             .volumes = &(struct replica_volume){.id = volume, .name = bytes_str("aa")},
             .volumes_n = 1,
             .snapshot = {.id = turn_ulid(&t),
@@ -219,7 +220,7 @@ static struct realm find_realm(struct world *w)
 }
 
 /* Here the world is the active cluster. Returns the problem in its manifest, if the standby has this snapshot. */
-static struct bytes list_problem(struct world *w, struct ulid received)
+static struct replica_source list_problem(struct world *w, struct ulid received)
 {
     struct replica_progress progress = {.set = cluster_volume(w, 0, "aa")->pool.set,
                                         .snapshot = received};
@@ -239,7 +240,8 @@ static struct bytes list_problem(struct world *w, struct ulid received)
 
     world_finish(&w->nodes[0], &t);
     assert_int_equal(manifest.sources_n, 1);
-    return arena_bytes(&w->kept, manifest.sources->problem);
+    return (struct replica_source){.problem = arena_bytes(&w->kept, manifest.sources->problem),
+                                   .outdated = manifest.sources->outdated};
 }
 
 static struct copy_row read_home_row(struct world *w)
@@ -287,9 +289,9 @@ static struct world *begin_active(void)
 }
 
 /* Returns what prevents an automatic takeover, and one with --lost. */
-static const char *find_fatal_obstacle(struct standby *s, struct bytes problem)
+static const char *find_fatal_obstacle(struct standby *s, struct replica_source listed)
 {
-    s->problem = problem;
+    s->listed = listed;
     run_passes(s, 1);
     struct realm realm = find_realm(s->w);
     struct turn t = world_begin(&s->w->nodes[0]);
