@@ -78,7 +78,7 @@ int bus_cmd_remove(struct kith *k)
     return status;
 }
 
-int bus_cmd_queue_retry(struct kith *k)
+static int clear_dead_letters(struct kith *k, bool retry)
 {
     const char *name = kith_word(k, 0);
     struct bus_link b = {0};
@@ -86,13 +86,26 @@ int bus_cmd_queue_retry(struct kith *k)
     int status = bus_check_name(name);
 
     if (status == KITH_DONE)
-        status = bus_open_to_change(&b, &k->conn, BUS_CHANGE_KIND_QUEUE_RETRY, name);
+        status = bus_open_to_change(
+            &b, &k->conn, retry ? BUS_CHANGE_KIND_QUEUE_RETRY : BUS_CHANGE_KIND_QUEUE_DISCARD,
+            name);
     if (status == KITH_DONE)
-        status = bus_queue_retry(&b, name, &count);
+        status = retry ? bus_queue_retry(&b, name, &count) : bus_queue_discard(&b, name, &count);
     bus_close(&b);
     return status ? status
-                  : object_show_fields(
-                        k, json_pack("{s:s, s:I}", "queue", name, "retried", (json_int_t)count));
+                  : object_show_fields(k, json_pack("{s:s, s:I}", "queue", name,
+                                                    retry ? "retried" : "discarded",
+                                                    (json_int_t)count));
+}
+
+int bus_cmd_queue_retry(struct kith *k)
+{
+    return clear_dead_letters(k, /* retry= */ true);
+}
+
+int bus_cmd_queue_discard(struct kith *k)
+{
+    return clear_dead_letters(k, /* retry= */ false);
 }
 
 /* ---- creating ---- */
@@ -193,30 +206,6 @@ static int check_existing(struct kith *k, const json_t *wanted, const json_t *in
                : KITH_DONE;
 }
 
-/* Finds the stream whose subjects overlap, because the server's error does not name it. */
-static int check_overlap(struct bus_link *b, const json_t *subjects)
-{
-    const json_t *subject;
-    size_t i;
-
-    json_array_foreach(subjects, i, subject)
-    {
-        json_t *found = bus_api_call(b, "STREAM.NAMES", json_pack("{s:O}", "subject", subject));
-        const char *other = json_string_value(json_array_get(json_object_get(found, "streams"), 0));
-        int status =
-            !found ? KITH_FAILED
-            : other
-                ? kith_failed("%s overlaps with the subjects of %s%s", json_string_value(subject),
-                              other, bus_is_internal(other) ? ", which are reserved for Kith" : "")
-                : KITH_DONE;
-
-        json_decref(found);
-        if (status)
-            return status;
-    }
-    return KITH_DONE;
-}
-
 static int create_stream(struct kith *k, struct bus_link *b, json_t *config)
 {
     struct bus_refusal refusal;
@@ -232,7 +221,8 @@ static int create_stream(struct kith *k, struct bus_link *b, json_t *config)
         return kith_failed(
             "--size %s does not fit: each queue and stream reserves its --size of the servers' store, which has 10 GiB unless the file of kith-nats says otherwise",
             k->args.text[FLAG_SIZE]);
-    if (strstr(refusal.text, "overlap") && check_overlap(b, json_object_get(config, "subjects")))
+    if (strstr(refusal.text, "overlap") &&
+        bus_check_overlap(b, json_object_get(config, "subjects")))
         return KITH_FAILED;
     return kith_failed("%s: %s", kith_word(k, 0), refusal.text);
 }
@@ -324,13 +314,10 @@ static json_t *parse_ack_timeouts(struct kith *k, int64_t deadline_ms)
 
 static int create_consumers(struct kith *k, struct bus_link *b, bool prioritized)
 {
-    const char *name = kith_word(k, 0);
     int64_t tries =
         args_has(&k->args, FLAG_TRIES) ? k->args.number[FLAG_TRIES] : DEFAULT_DELIVERIES;
     int64_t deadline_ms =
         args_has(&k->args, FLAG_DEADLINE) ? k->args.number[FLAG_DEADLINE] : DEFAULT_DEADLINE_MS;
-    char api_path[200];
-    json_int_t deadline_ns = deadline_ms * NS_PER_MS;
     json_t *timeouts = parse_ack_timeouts(k, deadline_ms);
 
     if (!timeouts)
@@ -341,32 +328,9 @@ static int create_consumers(struct kith *k, struct bus_link *b, bool prioritized
         kith_progress(
             "warning: with %lld attempts only the first %lld delays of --backoff are used",
             (long long)tries, (long long)tries - 2);
-    /* NATS needs fewer delays than deliveries. */
-    while (json_array_size(timeouts) > 1 && json_array_size(timeouts) >= (size_t)tries)
-        json_array_remove(timeouts, json_array_size(timeouts) - 1);
-    json_t *config =
-        json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:i}", "durable_name", BUS_WORKERS, "ack_policy",
-                  "explicit", "deliver_policy", "all", "replay_policy", "instant", "ack_wait",
-                  deadline_ns, "max_deliver", (json_int_t)tries, "max_ack_pending", 10000);
+    int status = bus_queue_set_workers(b, kith_word(k, 0), tries, timeouts, prioritized);
 
-    if (json_array_size(timeouts) > 1)
-        json_object_set(config, "backoff", timeouts);
     json_decref(timeouts);
-    int status = KITH_DONE;
-
-    for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
-        if (!prioritized && *bus_rank_suffix(i))
-            continue;
-        snprintf(api_path, sizeof(api_path), BUS_WORKERS "%s", bus_rank_suffix(i));
-        json_object_set_new(config, "durable_name", json_string(api_path));
-        if (prioritized)
-            json_object_set_new(config, "filter_subject",
-                                json_sprintf("%s.%s", name, bus_rank_priority(i)));
-        snprintf(api_path, sizeof(api_path), "%s." BUS_WORKERS "%s", name, bus_rank_suffix(i));
-        status = bus_api_do(b, "CONSUMER.DURABLE.CREATE", api_path,
-                            json_pack("{s:s, s:O}", "stream_name", name, "config", config));
-    }
-    json_decref(config);
     return status ? status : bus_dead_prepare(b);
 }
 

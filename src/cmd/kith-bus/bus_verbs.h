@@ -13,6 +13,7 @@ int bus_cmd_show(struct kith *k);
 int bus_cmd_stream_new(struct kith *k);
 int bus_cmd_queue_new(struct kith *k);
 int bus_cmd_queue_retry(struct kith *k);
+int bus_cmd_queue_discard(struct kith *k);
 int bus_cmd_remove(struct kith *k);
 int bus_cmd_send(struct kith *k);
 int bus_cmd_receive(struct kith *k);

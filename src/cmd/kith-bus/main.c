@@ -86,6 +86,7 @@ static int run_command(struct kith *k)
         {"queue new", bus_cmd_queue_new},
         {"queue rm", bus_cmd_remove},
         {"queue retry", bus_cmd_queue_retry},
+        {"queue discard", bus_cmd_queue_discard},
         {"queue serve", serve_queues},
         {"rule apply", bus_cmd_rule_apply},
         {"rule list", bus_cmd_rule_list},

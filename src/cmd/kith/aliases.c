@@ -49,6 +49,7 @@ static const struct alias {
     {"bus on", "messages on", PREFERRED},
     {"bus queue", "queue", PREFERRED},
     {"bus queue create", "queue new", PREFERRED},
+    {"bus queue discard", "queue discard", PREFERRED},
     {"bus queue retry", "queue retry", PREFERRED},
     {"bus queue rm", "queue rm", PREFERRED},
     {"bus queue show", "queue", ALIAS},

@@ -52,6 +52,8 @@ static const struct verb verbs[] = {
      "kith bus queue rm orders", kith_bus},
     {"queue retry", "NAME", 1, 1, 0, "return the dead letters of a queue to it", NULL,
      "kith bus queue retry orders", kith_bus},
+    {"queue discard", "NAME", 1, 1, 0, "delete the dead letters of a queue", NULL,
+     "kith bus queue discard orders", kith_bus},
     {"queue serve", "", 0, 0, 0, "run the service kith-bus", NULL, NULL, kith_bus},
     {"queue", "[NAME]", 0, 1, 0, "list the queues of the message bus, or show one",
      "WAITING messages are pending. TAKEN ones are delivered but not acknowledged. DEAD ones have used up\n"

@@ -93,6 +93,9 @@ def failures_end_as_dead_letters(lab: GatewayLab) -> None:
     await_result(web, hung).expect_error(504, "deadline")
     await_result(web, slow).json
     expect("the runs of a job that outlasts its lease", [r["headers"]["Kith-Id"] for r in lab.take_seen("shop-worker")].count(slow), 1)
+    wait("the hung job's dead letter", lambda: describe(lab, "shop:hasty", "dead") == [1], 30)
+    lab.kith_on_host("bus", "queue", "discard", "shop:hasty")
+    expect("the dead letters after one queue's were discarded", [describe(lab, "shop:" + q, "dead") for q in ("hasty", "work")], [[0], [2]])
 
 
 def bad_requests_get_their_own_status(lab: GatewayLab) -> None:

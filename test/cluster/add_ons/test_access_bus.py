@@ -111,7 +111,8 @@ def the_verbs_of_kith_have_its_rights(cluster):
     put_role(cluster, RULES)
     expect_in("a call", "no instance serves it", ada(cluster, "call", "tools-x.add")[1])
     for words, lacks in (("send orders.cards.new x", "write on topic:orders.cards.new"), ("receive bank", "see on stream:bank"),
-                         ("stream", "see on stream:*"), ("queue retry mail", "run on *"), ("call bank.pay", "write on topic:bank.pay")):
+                         ("stream", "see on stream:*"), ("queue retry mail", "run on *"), ("call bank.pay", "write on topic:bank.pay"),
+                         ("queue discard mail", "run on *")):
         status, said = ada(cluster, *words.split())
         expect(f"{words}: {said}", (status, "lacks " + lacks in said), (1, True))
 
@@ -195,7 +196,8 @@ def the_servers_hold_any_client_to_them(cluster):
             expect("to subscribe to " + subject, allowed(client, client.subscribe, subject), may)
         cluster.peers[0].kith("send", "orders.cards.new", "kept from her")
         cluster.peers[0].kith("send", "orders.new", "for her")
-        expect("what a wildcard brings", client.next().payload, b"for her")
+        first = client.next().payload  # her own empty message to later.orders.old may be released after she has subscribed
+        expect("what a wildcard brings", first or client.next().payload, b"for her")
 
 
 def is_closed(client):

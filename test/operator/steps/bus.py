@@ -20,7 +20,7 @@ class Double(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         number = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         time.sleep(self.path == "/job")
-        self.send_response(200)
+        self.send_response(200 if number > 0 else 422)
         self.end_headers()
         self.wfile.write(b"%d" % (2 * number))
 http.server.ThreadingHTTPServer(("", 8000), Double).serve_forever()'"""
@@ -58,6 +58,17 @@ def find_services(world: World, *names: str) -> list[str]:
     return [row["name"] for row in world.query("services") or [] if row["name"] in names]
 
 
+def discard_dead_letter(world: World) -> None:
+    def count_is_not(wanted: int) -> str:
+        count = (world.query("bus", "queue", f"{STACK}:later") or {}).get("dead")
+        return f"there are {count}" * (count != wanted)
+
+    send(world, [("/queue/later", -1)])
+    demand(world, "no-effect", "dead letters", persists(lambda: count_is_not(1)))
+    world.kith("bus queue discard", f"{STACK}:later")
+    demand(world, "no-effect", "discarded letters", persists(lambda: count_is_not(0)))
+
+
 @step("lifecycle", ("calm", "reboot", "power-off"), quiet=True)
 def bus_jobs(world: World, fault: str) -> None:
     """The bus is turned on and removed again. Every job that was accepted gets its result, also if a server fails meanwhile."""
@@ -83,6 +94,7 @@ def bus_jobs(world: World, fault: str) -> None:
         return f"the results are {results}" * (results != [2 * n + 2 for n in range(JOBS)])
 
     demand(world, "lost-write", "jobs", persists(find_wrong))
+    discard_dead_letter(world)
     world.kith("down", STACK, "--volumes")
     demand(world, "leftover", "gateway", persists(lambda: find_services(world, "kith-gateway")))
     world.kith("rm", *find_services(world, "kith-bus", "kith-nats"), "--purge", "--wait")

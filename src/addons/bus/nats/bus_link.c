@@ -410,6 +410,52 @@ int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stre
     return 0;
 }
 
+static int erase_message(struct bus_link *b, const char *stream, uint64_t seq, struct arena *mem)
+{
+    struct bus_refusal refusal;
+    json_t *done =
+        bus_api_try(b, arena_printf(mem, "STREAM.MSG.DELETE.%s", stream),
+                    json_pack("{s:I, s:b}", "seq", (json_int_t)seq, "no_erase", 1), &refusal);
+
+    json_decref(done);
+    /* Other refusals are harmless: the message was removed meanwhile, or a response was lost. */
+    if (!done && (!refusal.code || refusal.code == BUS_UNAVAILABLE))
+        return kith_failed("message %llu stays in %s: %s", (unsigned long long)seq, stream,
+                           refusal.text);
+    return KITH_DONE;
+}
+
+/* One by one, never by STREAM.PURGE with a filter. At startup, nats-server 2.9.10 replays the purges in its log
+ * without their filters, and so loses all older messages of the stream, which the other servers keep. */
+int bus_stored_erase(struct bus_link *b, const char *stream, const char *subject, uint64_t max,
+                     uint64_t *ret_count)
+{
+    struct arena mem = {0};
+    struct bus_refusal refusal;
+    struct bus_stored m = {0};
+    uint64_t count = 0;
+    json_t *info = bus_api_try(b, arena_printf(&mem, "STREAM.INFO.%s", stream), NULL, &refusal);
+    int status = info || refusal.code == 404 ? KITH_DONE
+                 : refusal.code              ? kith_failed("%s: %s", stream, refusal.text)
+                                             : KITH_FAILED;
+
+    while (info && status == KITH_DONE && count < max) {
+        arena_reset(&mem);
+        bus_reset_deadline(b);
+        int r = bus_stored_next(b, &m, stream, m.seq + 1, subject, &mem);
+
+        if (r == BUS_NONE)
+            break;
+        status = r ? KITH_FAILED : erase_message(b, stream, m.seq, &mem);
+        count += status == KITH_DONE;
+    }
+    if (ret_count)
+        *ret_count = count;
+    json_decref(info);
+    arena_deinit(&mem);
+    return status;
+}
+
 bool bus_is_internal(const char *stream)
 {
     return strcmp(stream, BUS_DEAD) == 0 || strncmp(stream, "KITH-", 5) == 0 ||

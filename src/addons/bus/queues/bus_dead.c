@@ -1,4 +1,4 @@
-/* Dead letters: their streams and helper service, and requeueing by users. bus_move.c moves them. */
+/* Dead letters: their streams and helper service, and requeueing or discarding by users. bus_move.c moves them. */
 #include "addons/bus/queues/bus_streams.h"
 #include "addons/bus/queues/bus_sweep.h"
 #include "addons/bus/rules/daemon/bus_rule.h"
@@ -199,7 +199,7 @@ int bus_serve(struct connection *conn)
     return bus_run_with_failover(conn, run_mover);
 }
 
-/* ---- counting and requeueing ---- */
+/* ---- counting, requeueing and discarding ---- */
 
 uint64_t bus_dead_count_of(struct bus_link *b, const char *filter)
 {
@@ -355,4 +355,19 @@ int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count)
         status = check_queue_exists(b, name);
     arena_deinit(&retry.mem);
     return status;
+}
+
+int bus_queue_discard(struct bus_link *b, const char *name, uint64_t *ret_count)
+{
+    int status = bus_audit_change(b, BUS_CHANGE_KIND_QUEUE_DISCARD, name);
+
+    *ret_count = 0;
+    /* A fixed count keeps the dead letters that arrive meanwhile, which nobody has seen. */
+    if (status == KITH_DONE)
+        status = bus_stored_erase(b, BUS_DEAD, arena_printf(b->conn->mem, "dead.%s.>", name),
+                                  bus_dead_count(b, name), ret_count);
+    if (status && *ret_count)
+        kith_progress("%llu were deleted; the others are still dead letters",
+                      (unsigned long long)*ret_count);
+    return status || *ret_count ? status : check_queue_exists(b, name);
 }

@@ -36,11 +36,6 @@ const char *bus_rank_suffix(size_t rank)
     return ranks[rank].suffix;
 }
 
-const char *bus_rank_priority(size_t rank)
-{
-    return ranks[rank].priority;
-}
-
 bool bus_priority_is_valid(const char *text)
 {
     for (size_t i = 0; i < BUS_RANKS; i++) {
@@ -303,4 +298,61 @@ int bus_stream_remove(struct bus_link *b, const char *name, bool queue)
     return refusal.code == 404 ? kith_failed("there is no %s %s", kind, name)
            : refusal.code      ? kith_failed("%s: %s", name, refusal.text)
                                : KITH_FAILED;
+}
+
+int bus_check_overlap(struct bus_link *b, const json_t *subjects)
+{
+    const json_t *subject;
+    size_t i;
+
+    json_array_foreach(subjects, i, subject)
+    {
+        json_t *found = bus_api_call(b, "STREAM.NAMES", json_pack("{s:O}", "subject", subject));
+        const char *other = json_string_value(json_array_get(json_object_get(found, "streams"), 0));
+        int status =
+            !found ? KITH_FAILED
+            : other
+                ? kith_failed("%s overlaps with the subjects of %s%s", json_string_value(subject),
+                              other, bus_is_internal(other) ? ", which are reserved for Kith" : "")
+                : KITH_DONE;
+
+        json_decref(found);
+        if (status)
+            return status;
+    }
+    return KITH_DONE;
+}
+
+int bus_queue_set_workers(struct bus_link *b, const char *name, int64_t tries, json_t *timeouts,
+                          bool prioritized)
+{
+    char api_path[200];
+
+    /* NATS needs fewer delays than deliveries. */
+    while (json_array_size(timeouts) > 1 && json_array_size(timeouts) >= (size_t)tries)
+        json_array_remove(timeouts, json_array_size(timeouts) - 1);
+    json_t *config =
+        json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:i}", "durable_name", BUS_WORKERS, "ack_policy",
+                  "explicit", "deliver_policy", "all", "replay_policy", "instant", "ack_wait",
+                  json_integer_value(json_array_get(timeouts, 0)), "max_deliver", (json_int_t)tries,
+                  "max_ack_pending", 10000);
+
+    if (json_array_size(timeouts) > 1)
+        json_object_set(config, "backoff", timeouts);
+    int status = KITH_DONE;
+
+    for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
+        if (!prioritized && *bus_rank_suffix(i))
+            continue;
+        snprintf(api_path, sizeof(api_path), BUS_WORKERS "%s", bus_rank_suffix(i));
+        json_object_set_new(config, "durable_name", json_string(api_path));
+        if (prioritized)
+            json_object_set_new(config, "filter_subject",
+                                json_sprintf("%s.%s", name, ranks[i].priority));
+        snprintf(api_path, sizeof(api_path), "%s." BUS_WORKERS "%s", name, bus_rank_suffix(i));
+        status = bus_api_do(b, "CONSUMER.DURABLE.CREATE", api_path,
+                            json_pack("{s:s, s:O}", "stream_name", name, "config", config));
+    }
+    json_decref(config);
+    return status;
 }

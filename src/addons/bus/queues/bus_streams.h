@@ -1,7 +1,7 @@
 #ifndef KITH_BUS_QUEUES_BUS_STREAMS_H
 #define KITH_BUS_QUEUES_BUS_STREAMS_H
 /*
- * Describes and removes the queues and streams of the message bus, and names the priorities of a queue.
+ * Configures, describes and removes the queues and streams of the message bus, and names the priorities of a queue.
  *
  * Functions that return an int return an exit status, and have reported any error on stderr.
  */
@@ -15,17 +15,26 @@ int bus_check_name(const char *name);
 int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t **ret);
 int bus_stream_describe_all(struct bus_link *b, bool queues, json_t **ret);
 
+/* Fails with the name of a stream that has one of these subjects, because the server's error does not name it. */
+int bus_check_overlap(struct bus_link *b, const json_t *subjects);
+
+/* Creates or updates a queue's consumers. `timeouts` has the acknowledgement timeout of each delivery in ns, and loses
+ * those that `tries` leaves unused. */
+int bus_queue_set_workers(struct bus_link *b, const char *name, int64_t tries, json_t *timeouts,
+                          bool prioritized);
+
 /* Fails if `queue` does not match the stream's kind. */
 int bus_stream_remove(struct bus_link *b, const char *name, bool queue);
 
 /* Requeues the dead letters of a queue. *ret_count is the number requeued, also after a failure. */
 int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count);
+/* Deletes them instead. */
+int bus_queue_discard(struct bus_link *b, const char *name, uint64_t *ret_count);
 
 /* A queue with priorities has a consumer for each, named BUS_WORKERS followed by bus_rank_suffix(). Rank 0 is the
  * highest. */
 #define BUS_RANKS 3
 const char *bus_rank_suffix(size_t rank);
-const char *bus_rank_priority(size_t rank);
 json_t *bus_ranked_subjects(const char *queue);
 bool bus_priority_is_valid(const char *text);
 bool bus_has_priorities(const json_t *info); /* `info` is JetStream's description of a stream */

@@ -464,7 +464,7 @@ static const struct alert_rule defaults[] = {
      .condition = TEXT("queue/*/dead > 0"),
      .summary = TEXT("the queue {subject} has dead letters"),
      .advice = TEXT(
-         "`kith bus receive DEAD -o json` shows why they failed. Remove the cause, and run `kith bus queue retry {subject}`.")},
+         "`kith bus receive DEAD -o json` shows why they failed. Remove the cause, and run `kith bus queue retry {subject}`. `kith bus queue discard {subject}` deletes them instead.")},
     {.name = TEXT("queue-undeclared"),
      .series = TEXT("queue/*/undeclared"),
      .condition = TEXT("queue/*/undeclared > 0 for 1m"),

@@ -7,25 +7,15 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* Takes ownership of `filter`. A missing stream has nothing to purge. */
-static int purge_subjects(struct bus_link *b, const char *request, json_t *filter)
-{
-    struct bus_refusal refusal;
-    json_t *done = bus_api_try(b, request, json_pack("{s:o}", "filter", filter), &refusal);
-
-    json_decref(done);
-    if (done || refusal.code == 404)
-        return KITH_DONE;
-    return refusal.code ? kith_failed("%s", refusal.text) : KITH_FAILED;
-}
-
 static int delete_queue(struct bus_link *b, const char *name)
 {
     kith_progress("deleting the queue %s", name);
-    int status = purge_subjects(b, "STREAM.PURGE." BUS_DEAD, json_sprintf("dead.%s.>", name));
+    int status = bus_stored_erase(b, BUS_DEAD, arena_printf(b->conn->mem, "dead.%s.>", name),
+                                  UINT64_MAX, /* ret_count= */ NULL);
 
     if (status == KITH_DONE)
-        status = purge_subjects(b, "STREAM.PURGE." BUS_LATER, json_sprintf("later.%s", name));
+        status = bus_stored_erase(b, BUS_LATER, arena_printf(b->conn->mem, "later.%s", name),
+                                  UINT64_MAX, /* ret_count= */ NULL);
     return status ? status : bus_stream_remove(b, name, /* queue= */ true);
 }
 

@@ -140,29 +140,11 @@ int bus_bucket_get(struct bus_link *b, struct bus_stored *ret, const char *bucke
     return r == 0 && nats_frame_header(ret->headers, "KV-Operation").len ? BUS_NONE : r;
 }
 
-/* Deletes one by one, never by STREAM.PURGE with a filter. At startup, nats-server 2.9.10 replays the purges in its
- * log without their filters, and so loses all older messages of the stream, which the other servers keep. */
 int bus_bucket_erase(struct bus_link *b, const char *bucket, const char *key, struct arena *mem)
 {
-    const char *stream = arena_printf(mem, "KV_%s", bucket),
-               *subject = arena_printf(mem, "$KV.%s.%s", bucket, key);
-
-    for (struct bus_stored m = {0};;) {
-        bus_reset_deadline(b);
-        int r = bus_stored_next(b, &m, stream, m.seq + 1, subject, mem);
-
-        if (r)
-            return r == BUS_NONE ? KITH_DONE : KITH_FAILED;
-        struct bus_refusal refusal;
-        json_t *done =
-            bus_api_try(b, arena_printf(mem, "STREAM.MSG.DELETE.%s", stream),
-                        json_pack("{s:I, s:b}", "seq", (json_int_t)m.seq, "no_erase", 1), &refusal);
-
-        json_decref(done);
-        /* Other refusals are harmless: the key was overwritten meanwhile, or a response was lost. */
-        if (!done && (!refusal.code || refusal.code == BUS_UNAVAILABLE))
-            return kith_failed("%s stays in %s: %s", key, bucket, refusal.text);
-    }
+    return bus_stored_erase(b, arena_printf(mem, "KV_%s", bucket),
+                            arena_printf(mem, "$KV.%s.%s", bucket, key), UINT64_MAX,
+                            /* ret_count= */ NULL);
 }
 
 int bus_rules_reader(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
