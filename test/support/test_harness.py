@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import addresses  # noqa: E402
 import changed_areas  # noqa: E402
 import cluster  # noqa: E402
+import coverage  # noqa: E402
 import fetch  # noqa: E402
 import scheduler  # noqa: E402
 import skips  # noqa: E402
@@ -338,6 +339,29 @@ class Downloads(unittest.TestCase):
         fetch.fetched(["package"], "program")
         with in_lab:
             self.assertEqual(fetch.fetched(["package"], "program"), str(program))
+
+
+class LineCoverage(unittest.TestCase):
+    def test_only_sources_count(self):
+        report = ("SF:/top/src/a.c\nDA:3,0\nDA:4,10\nBRDA:4,0,0,0\nend_of_record\n"
+                  "SF:/top/test/t.c\nDA:1,1\nend_of_record\nSF:/top/build/src/gen.c\nDA:1,0\nend_of_record\n")
+        self.assertEqual(coverage.parse_lcov(report, "/top"), {"src/a.c": {3: False, 4: True}})
+
+    def test_new_lines_are_those_that_git_reports_as_added(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        draw, wanted = random.Random(1), {}
+        for name in map(str, range(20)):
+            kinds = [draw.choice(["kept", "added", "removed"]) for _ in range(draw.randrange(1, 12))] + ["added"]
+            lines = [f"{kind} {n}\n" for n, kind in enumerate(kinds)]
+            for side, omitted in ("old", "added"), ("new", "removed"):
+                (root / side).mkdir(exist_ok=True)
+                (root / side / name).write_text("".join(line for line in lines if not line.startswith(omitted)))
+            wanted["new/" + name] = {n: True for n, kind in enumerate((kind for kind in kinds if kind != "removed"), 1) if kind == "added"}
+        diff = subprocess.run(["git", "diff", "--no-index", "--unified=0", "old", "new"], cwd=root, capture_output=True, text=True).stdout
+        self.assertEqual(coverage.select_added({path: dict.fromkeys(range(1, 20), True) for path in wanted}, diff), wanted)
+
+    def test_a_range_spans_lines_without_code(self):
+        self.assertEqual(coverage.format_ranges({1: False, 2: True, 4: False, 7: False, 8: True}), "1 4-7")
 
 
 class Teardown(unittest.TestCase):
