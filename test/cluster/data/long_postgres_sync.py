@@ -255,14 +255,15 @@ def both_hosts_lose_power(shop):
 
 def a_forced_promotion_states_its_loss(shop):
     """If the home stays away, --force continues from the last snapshot, and its later commits are retained."""
+    earlier = {entry["id"] for entry in list_retained(shop)}  # these are listed before the rebooted home has opened its pool
     home, standby, client = lose_both(shop)
     shop.hosts.kith("volume", "promote", VOLUME, "--force", "--wait")
     expect("the home", shop.await_protection()[0].name, standby.name)
     client.finish()
     expect("incidents", len(shop.volume()["lost_writes"]), 1)
     shop.reboot(home)
-    retained = wait("the retained data", lambda: list_retained(shop), 120, 1)[0]
-    expect("their pg_wal", home.shell(f"find {home.data}/data/_pool/*/live-* -name pg_wal -printf %y"), "d")
+    retained = wait("the retained data", lambda: [entry for entry in list_retained(shop) if entry["id"] not in earlier], 120, 1)[0]
+    expect("their pg_wal", home.shell(f"find {home.data}/data/{retained['path']} -name pg_wal -printf %y"), "d")
     shop.hosts.kith("volume", "discard", retained["id"])
 
 
