@@ -138,6 +138,7 @@ class Ledger:
         self.db, self.numbers = db, itertools.count()
         self.histories = [(0.0, set(), [])]  # when it began, its first rows, and its inserts
         db.sql("CREATE TABLE ledger (n bigint PRIMARY KEY)")
+        self.created = time.time()
 
     def insert_until(self, stopped):
         inserts = self.histories[-1][2]
@@ -376,9 +377,10 @@ def fail_over(ledger):
     db.hosts.await_voters()
 
 
-def choose_second(db, rng):
-    """The oldest backups may expire before the restore begins."""
-    return rng.choice([at for first, last in db.windows() for at in range(int(first), int(last) + 1) if at > time.time() - 120])
+def choose_second(ledger, rng):
+    """The first backup may be older than the table, and the oldest ones may expire before the restore begins."""
+    earliest = max(ledger.created, time.time() - 120)
+    return rng.choice([at for first, last in ledger.db.windows() for at in range(int(first), int(last) + 1) if at > earliest])
 
 
 def ten_restores(lab):
@@ -396,11 +398,11 @@ def ten_restores(lab):
             if not any(start <= before and after <= end for start, end in db.windows()):
                 db.explain()
                 raise Failed("no window has the failover from %s to %s" % (format_time(before), format_time(after)))
-            for at in (rng.randint(before, after), pass_second(), choose_second(db, rng)):
+            for at in (rng.randint(before, after), pass_second(), choose_second(ledger, rng)):
                 clone.restore(at, "--from", db.service)
                 ledger.audit(clone, at)
         for _ in range(2):
-            ledger.restore(choose_second(db, rng))
+            ledger.restore(choose_second(ledger, rng))
     with ledger.writing():
         wait("the first backup to expire", lambda: db.snapshots()[0]["id"] != first, SLOW_S * 2, 5)
     db.expect_refusal("outside the window", db.windows()[0][0] - 2)
