@@ -38,11 +38,11 @@ static struct node *add_child(struct tree *t, const struct node *parent, struct 
 
 static struct tree make_tree(const struct completion *c, struct arena *mem)
 {
-    size_t words = 1;
+    size_t words = 1 + c->commands_n;
 
     for (size_t i = 0; i < c->commands_n; i++) {
-        for (const char *at = c->commands[i].name; at; at = strchr(at + 1, ' '))
-            words++;
+        for (const char *at = c->commands[i].name; *at; at++)
+            words += *at == ' ';
     }
     struct tree t = {arena_array(mem, words, sizeof(struct node)), 1};
 

@@ -252,6 +252,7 @@ static bool scan_with_file(struct local_copy_pass *p, int source, const char *co
 
     (void)file_read(&known, p->directories_file, SIZE_MAX / 2);
     p->known = buf_bytes(&known);
+    /* cppcheck-suppress autoVariables ; it is cleared below */
     p->directories = &found;
     bool ok = unlink(p->directories_file) == 0 || errno == ENOENT;
 

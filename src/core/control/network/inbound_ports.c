@@ -17,7 +17,7 @@ static bool listens_externally(const struct port_listeners *all, uint16_t port)
 }
 
 /* `uri` is SCHEME://HOST:PORT, perhaps with a path. Returns 0 if it has no port. */
-static uint16_t parse_port(struct bytes uri, char separator)
+static uint16_t parse_port(struct bytes uri, uint8_t separator)
 {
     size_t at = uri.len;
     uint16_t port = 0;
