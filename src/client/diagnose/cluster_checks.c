@@ -295,7 +295,9 @@ static void check_backups(struct findings *f, const void *response, int64_t now_
                       b->state == BACKUP_STATE_UNAVAILABLE;
 
         current += check_repository(f, b) && !failed && b->saved_ms;
-        if (!failed && b->saved_ms)
+        /* check_repository() has reported a failed verification. */
+        if ((!failed && b->saved_ms) || (b->state == BACKUP_STATE_FAILED && b->verify_error.len &&
+                                         bytes_equal(b->message, b->verify_error)))
             continue;
         findings_add(
             f, failed ? FINDING_FAILED : FINDING_WARNING, "backups",

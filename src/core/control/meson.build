@@ -463,6 +463,7 @@ kith_control_sources = files(
     'stacks/migration_lock.c',
     'stacks/migration_snapshots.c',
     'stacks/release_rows.c',
+    'stacks/drill_results.c',
     'stacks/drill_schedule.c',
     'stacks/release_changes.c',
     'stacks/serving.c',

@@ -52,6 +52,7 @@ def no_check_is_no_success(cluster, backups):
     store(cluster, 42)
     cluster.run("backups", "run", "shop-db")
     backups.refusal("has no health check", "restore", "--drill", "shop-db")
+    backups.await_state("shop-db", "ok")
     nothing_is_left(cluster)
 
 
@@ -64,6 +65,7 @@ def good_and_bad_backups(cluster, backups):
     deploy(cluster, backups, check={"exec": ["python3", "-S", "-c", CHECK], "timeout": "20s"})
     cluster.wait_healthy(120)
     backups.refusal("has not become healthy on the restored data", "restore", "shop-db", "--drill", "--timeout", "12s")
+    backups.await_state("shop-db", "failed", "its last restore drill has failed")
     output = cluster.run("restore", "--drill", "-p", "shop", "db", "--snapshot", good)
     expect_in("the result", "drill passed: restored snapshot " + good, output)
     expect("failed changes", [c for c in cluster.peers[0].ask("commands") if c["state"] == "failed" and "-drill-" in str(c)], [])

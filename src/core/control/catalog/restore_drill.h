@@ -10,6 +10,10 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
+/* Ends the error of a drill that says nothing about the backup. */
+#define RESTORE_DRILL_NO_CHECK                                                                     \
+    "starts on the restored data, but it has no health check, so the drill cannot tell whether they are usable: add one"
+
 /* Builds the scratch service's specification. Returns NULL, or why the service cannot be isolated. *ret borrows from
  * `source` and `mem`. Its name ends with a part of `id`, because the name of an earlier drill would bind it to data
  * that is being deleted. */

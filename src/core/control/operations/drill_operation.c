@@ -206,10 +206,7 @@ static void judge_scratch(struct operation *op)
     if (!await_instances(op, 1, "become healthy on the restored data"))
         return;
     if (spec->check.kind == CHECK_KIND_NONE && !spec->startup && !spec->liveness) {
-        operation_fail(op,
-                       BYTES_FMT " starts on the restored data, but it has no health check, so the "
-                                 "drill cannot tell whether they are usable: add one",
-                       BYTES_ARG(op->row.service));
+        operation_fail(op, BYTES_FMT " " RESTORE_DRILL_NO_CHECK, BYTES_ARG(op->row.service));
         return;
     }
     operation_log(op, OPERATION_LEVEL_RESULT,

@@ -11,6 +11,7 @@
 #include "core/control/common/reply.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/stacks/drill_results.h"
 #include "core/control/storage/timed_restore.h"
 #include "core/wire/text.h"
 
@@ -19,6 +20,7 @@
 struct listing {
     const struct context *c;
     const struct turn *t;
+    struct drill_results drills;
     struct buf items; /* array of struct backup_info */
     struct arena mem;
 };
@@ -47,6 +49,14 @@ static struct bytes find_pool_fault(struct listing *l, const struct backup_scope
     return fault;
 }
 
+static const char *find_drill_failure(struct listing *l, const struct service *s)
+{
+    const struct service_spec *spec = serving_spec(&l->c->catalog, s);
+
+    return spec->backup ? drill_results_find_failure(l->drills, &l->c->catalog, spec, &l->mem)
+                        : NULL;
+}
+
 static enum backup_state state_of(struct listing *l, const struct service *s,
                                   const struct backup_scope *scope,
                                   const struct backup_status_row *status)
@@ -59,7 +69,8 @@ static enum backup_state state_of(struct listing *l, const struct service *s,
         return BACKUP_STATE_RESTORING;
     if (!backup)
         return BACKUP_STATE_OFF;
-    if (backup_has_failed(status) || find_pool_fault(l, scope).len)
+    if (backup_has_failed(status) || find_pool_fault(l, scope).len || status->verify_error.len ||
+        find_drill_failure(l, s))
         return BACKUP_STATE_FAILED;
     if (backup_is_overdue(backup, backup_age_ms(s, status, l->t->wall_us / KITH_MS)))
         return BACKUP_STATE_OVERDUE;
@@ -76,7 +87,7 @@ static struct bytes message_of(struct listing *l, const struct service *s,
     const struct service_spec *spec = serving_spec(&l->c->catalog, s);
     struct data_item omitted = {0};
     struct bytes fault = find_pool_fault(l, scope);
-    const char *text = NULL;
+    const char *drill = find_drill_failure(l, s), *text = NULL;
 
     if (is_restore_pending(l, s, scope, status))
         return bytes_str("a restore waits for its host, and expires after a minute");
@@ -87,6 +98,8 @@ static struct bytes message_of(struct listing *l, const struct service *s,
 
     if (spec->backup && status->verify_error.len && !status->message.len)
         return status->verify_error;
+    if (drill && !status->failures && !status->suspension.snapshot.len && !status->verify_error.len)
+        return bytes_str(drill);
     if (status->message.len || !spec->backup)
         return spec->backup ? status->message : (struct bytes){0};
     if (status->saved_ms && backup_is_new_repository(s, spec->backup, status))
@@ -291,6 +304,7 @@ void backup_list_respond(const struct context *c, struct turn *t, const struct i
     struct wire_error err;
     const struct service *s;
 
+    l.drills = drill_results_read(t->state, &l.mem);
     if (get_backups_decode(&request, in->payload, &l.mem, &err) != 0) {
         reply_malformed(t, in, &err);
     } else if (!request.service.len) {

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#define VOLUMES_MOST    8
+#define VOLUMES_MOST    12
 #define SUBVOLUMES_MOST 64
 #define WRITERS_MOST    32
 #define TASKS_MOST      16

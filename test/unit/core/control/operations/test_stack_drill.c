@@ -228,6 +228,49 @@ static void a_failure_is_reported_until_a_drill_passes(void **state)
     cluster_free(w);
 }
 
+static const struct backup_info *read_backup(struct world *w, const char *service)
+{
+    const struct backup_list *all =
+        world_question(w, 0, WIRE_GET_BACKUPS, &(struct get_backups){bytes_str(service)});
+
+    assert_true(all && all->backups_n == 1);
+    return all->backups;
+}
+
+static void drill_database(struct world *w, const char *snapshot, bool passes)
+{
+    backup_model_settings(w)->failing = passes ? 0 : 1u << BACKUP_TASK_FETCH;
+    assert_true(world_question(
+        w, 0, WIRE_START_DRILL,
+        &(struct start_drill){.service = bytes_str("shop-db"), .snapshot = bytes_str(snapshot)}));
+    assert_int_equal(await_end(w)->error.len == 0, passes);
+}
+
+static void the_backups_are_failed_until_a_later_drill_passes(void **state)
+{
+    (void)state;
+    struct world *w = start_shop(WEEK_MS);
+
+    backup_model_settings(w)->failing = 1u << BACKUP_TASK_FETCH;
+    assert_true(check_schedule(w));
+    (void)await_end(w);
+    assert_int_equal(read_backup(w, "shop-db")->state, BACKUP_STATE_FAILED);
+    assert_has(read_backup(w, "shop-web")->message, "drill of its stack has failed");
+    drill_database(w, "", /* passes= */ true);
+    drill_database(w, "0123abcd", /* passes= */ false);
+    assert_int_equal(read_backup(w, "shop-db")->state, BACKUP_STATE_OK);
+    assert_int_equal(read_backup(w, "shop-web")->state, BACKUP_STATE_FAILED);
+    drill_database(w, "", /* passes= */ false);
+    assert_int_equal(read_backup(w, "shop-db")->state, BACKUP_STATE_FAILED);
+    assert_has(read_backup(w, "shop-db")->message, "its last restore drill has failed");
+    backup_model_settings(w)->failing = 0;
+    assert_true(start_drill(w, 0));
+    assert_passes(w);
+    assert_int_equal(read_backup(w, "shop-db")->state, BACKUP_STATE_OK);
+    assert_int_equal(read_backup(w, "shop-web")->state, BACKUP_STATE_OK);
+    cluster_free(w);
+}
+
 static void backdate_result(struct world *w, int64_t by_ms)
 {
     struct drill_status status = *read_status(w);
@@ -517,6 +560,7 @@ int main(void)
         cmocka_unit_test(the_shortest_interval_sets_the_schedule),
         cmocka_unit_test(the_first_drill_waits_for_the_first_backups),
         cmocka_unit_test(a_failure_is_reported_until_a_drill_passes),
+        cmocka_unit_test(the_backups_are_failed_until_a_later_drill_passes),
         cmocka_unit_test(a_new_interval_is_overdue_only_if_no_drill_follows),
         cmocka_unit_test(a_standby_cluster_neither_runs_nor_misses_a_drill),
         cmocka_unit_test(the_result_is_deleted_with_the_stack),

@@ -306,6 +306,7 @@ static void a_failed_verification_outlasts_successful_backups(void **state)
     assert_int_equal(manage(w, BACKUP_ACTION_SAVE)->outcome, BACKUP_OUTCOME_SUCCEEDED);
     backup_model_settings(w)->failing = 0;
     assert_true(manage(w, BACKUP_ACTION_SAVE)->verify_error.len);
+    assert_int_equal(info_at(w, 0)->state, BACKUP_STATE_FAILED);
     assert_true(risk_of(w).verify_failed);
     assert_true(manage(w, BACKUP_ACTION_VERIFY)->verified_ms);
     assert_false(risk_of(w).verify_failed);
