@@ -8,6 +8,7 @@
 #include "workload/runner/postgres_data.h"
 #include "workload/runner/postgres_start.h"
 #include "workload/runner/postgres_switch.h"
+#include "workload/runtime/beneath.h"
 #include "workload/runtime/rundir.h"
 
 #include <errno.h>
@@ -156,6 +157,30 @@ static void add_bundle_file(const struct server *s, struct container_spec *spec,
             target, arena_printf(s->u->mem, "%s/%s", s->u->bundle, name), /* read_only= */ true);
 }
 
+/* The service's runc would create it in a writable mount, which the tools get read-only. Since version 18 the image
+ * has a volume above the earlier mount point. runc reports a failure. */
+static void create_data_mount_point(const struct server *s, const struct container_mount *outer)
+{
+    struct bytes target = s->mount.target;
+
+    if (outer->at.len >= target.len || !mount_path_is_within(outer->at, target) ||
+        strstr(outer->options, ",ro"))
+        return;
+    const char *child =
+                   arena_printf(s->u->mem, "%s/-", arena_str(s->u->mem, target) + outer->at.len),
+               *name;
+    int dir = open(outer->source, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (dir < 0)
+        return;
+    int point = beneath_make_parent(dir, child + strspn(child, "/"),
+                                    &(struct beneath_owner){0, 0, 0755}, BENEATH_INSIDE, &name);
+
+    if (point >= 0)
+        close(point);
+    close(dir);
+}
+
 /* The configuration may refer to any of the service's files, but only the mount with the data is writable. */
 static void add_mounts(const struct server *s, struct container_spec *spec)
 {
@@ -168,8 +193,10 @@ static void add_mounts(const struct server *s, struct container_spec *spec)
         bool has_data =
             bytes_starts(m->at, s->mount.target) && m->at.len <= s->mount.target.len + 1;
 
-        if (strcmp(m->type, "bind") == 0)
-            all[spec->mounts_n++] = make_bind_mount(m->at, m->source, !has_data);
+        if (strcmp(m->type, "bind") != 0)
+            continue;
+        create_data_mount_point(s, m);
+        all[spec->mounts_n++] = make_bind_mount(m->at, m->source, !has_data);
     }
     all[spec->mounts_n++] =
         make_bind_mount(bytes_str(SHARED_MOUNT), shared_path(s), /* read_only= */ false);
