@@ -18,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PROBE_REFUSED = CHILD_HOST_ERROR + 1 };
+_Static_assert(PROGRAM_PROBE_REFUSED > CHILD_HOST_ERROR, "it is no status of child_start()");
 
 struct probe_run {
     const char *data;
@@ -77,7 +77,8 @@ static int probe_image(struct probe_run *p)
     if (rc != 0)
         return rc;
     const char *slot = procenv_data_dir(&p->mem, p->data, p->intent.service, p->intent.slot);
-    p->intent.data_dir = bytes_str(slot != NULL ? slot : "");
+    if (p->intent.data_dir.len == 0)
+        p->intent.data_dir = bytes_str(slot != NULL ? slot : "");
     rc = postgres_upgrade_check(
         &(struct postgres_upgrade){.container = {&p->intent, &sealed, &image.config},
                                    .image = &image,
@@ -87,7 +88,7 @@ static int probe_image(struct probe_run *p)
                                    .why = &why});
     snprintf(p->why, sizeof p->why, "%s", buf_cstr(&why));
     buf_deinit(&why);
-    return rc == CHILD_INVALID ? PROBE_REFUSED : rc;
+    return rc == CHILD_INVALID ? PROGRAM_PROBE_REFUSED : rc;
 }
 
 static int probe_container(struct probe_run *p)

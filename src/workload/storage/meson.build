@@ -29,6 +29,7 @@ kith_storage = static_library(
         'pool_wal.c',
         'repository_tasks.c',
         'restic.c',
+        'restore_probe.c',
         'restoring.c',
         'retained_scan.c',
         'retained_tasks.c',

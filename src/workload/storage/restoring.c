@@ -9,6 +9,7 @@
 #include "workload/storage/local_copy.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/restic.h"
+#include "workload/storage/restore_probe.h"
 #include "workload/storage/secrets_file.h"
 #include "workload/storage/sparse_files.h"
 #include "workload/storage/wal_chain.h"
@@ -266,7 +267,8 @@ static bool fetch_snapshot(struct restic *r, const struct restic_snapshots *all,
     job->result.time_ms = s->time_ms;
     return check_parts_match(job, s) && wal_replay_check_version(job, all, s) &&
            local_copy_remove(job) && backup_snapshot_delete(job, job->order.workspace) &&
-           backup_job_remove(job, paths->download) && download_snapshot(r, s, paths);
+           backup_job_remove(job, paths->download) && download_snapshot(r, s, paths) &&
+           restore_probe_check(job, paths->download);
 }
 
 static bool fetch_and_replay(struct restic *r, const struct restic_snapshots *all,

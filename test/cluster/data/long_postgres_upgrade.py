@@ -148,6 +148,21 @@ class Applied(Database):
         return self.failure_of("apply", self.site.service_file(service), "--wait", "--timeout", f"{PATIENCE_S}s", *flags)
 
 
+class Saved(Database):
+    """A stack with backups and without data.sync. Its PGDATA is sealed with its other variables."""
+    name, volume = "saved-db", "saved_rows"
+
+    def release(self, version, mount, *flags, **more):
+        pgdata = mount + "/data" * (mount == NEW_MOUNT)
+        db = {"image": self.references[version], "environment": self.environment(PGDATA=pgdata), "volumes": ["rows:" + mount],
+              "healthcheck": {"test": ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", OWNER, "-d", "postgres"], "interval": "1s",
+                              "start_period": "5m"},
+              "x-kith": {"backup": {"to": str(self.site.directory / "backups")}}, **more}
+        path = self.site.directory / "saved.yaml"
+        path.write_text(json.dumps({"name": "saved", "services": {"db": db}, "volumes": {"rows": {}}}))
+        return self.failure_of("deploy", "-f", str(path), *flags)
+
+
 def titles_in(directory):
     """The command lines of the processes that work in that directory."""
     for process in pathlib.Path("/proc").glob("[0-9]*"):
@@ -293,6 +308,42 @@ def a_stopped_service_file_is_upgraded(db):
         expect_in("deleted data", "No data of that version", plain.failure_of("rollback", plain.name, "--with-data", "--wait"))
 
 
+def a_backup_of_another_version_is_refused(db):
+    """Drills fail with the cause. A stopped service takes the backup, and a deploy then converts it."""
+    saved, cause = Saved(db.sites, db.references), "PostgreSQL 18 cannot open the data of version 15"
+    (db.site.directory / "backups").mkdir()
+    db.site.run("backups", "init")
+    expect("the first deploy", saved.release(15, OLD_MOUNT), "")
+    saved.seed()
+    saved.sql("CHECKPOINT")  # a replay would advance the sequence
+    db.site.run("backups", "run", saved.name)
+    expect("a restore of the same version", saved.failure_of("restore", saved.name), "")
+    saved.expect_whole(15)
+    expect("the upgrade", saved.release(18, NEW_MOUNT, *FLAG), "")
+    before = saved.contents
+    saved.write()
+    with saved.undisturbed():
+        for words in ((saved.name,), ("-p", "saved", "--all"), ("--drill", saved.name), ("--drill", "-p", "saved")):
+            expect_in(" ".join(words), "does not fit the service's image: " + cause, saved.failure_of("restore", *words))
+    saved.expect_whole(18)
+    db.site.run("stop", saved.name, "--wait")
+    db.site.run("restore", saved.name)
+    expect("the conversion", saved.release(18, NEW_MOUNT, *FLAG), "")
+    saved.contents = before
+    saved.expect_whole(18)
+    db.site.run("down", "saved", "--volumes")
+
+
+def the_mount_point_may_stay(db):
+    """With PGDATA, version 18 keeps the earlier mount point, inside the anonymous volume that its image declares."""
+    saved = Saved(db.sites, db.references)
+    more = {"x-kith": {}}
+    expect("the first deploy", saved.release(15, OLD_MOUNT, **more), "")
+    saved.seed()
+    expect("the upgrade", saved.release(18, OLD_MOUNT, *FLAG, **more), "")
+    saved.expect_whole(18)
+
+
 def write_other_images(layout):
     programs = {"bin/psql": "", "bin/pg_receivewal": ""}
     for tag, files, variables in (("other", {}, []), ("elsewhere", programs, ["PGDATA=/srv"]),
@@ -304,11 +355,13 @@ def write_other_images(layout):
 
 STEPS = (a_new_tag_is_refused, other_images_are_refused, the_key_is_refused_on_another_program, a_full_disk_is_refused,
          a_missing_extension_fails, an_unhealthy_successor_fails, a_rollback_cancels_the_upgrade, the_upgrade_outlasts_a_power_loss,
-         a_downgrade_is_refused, a_stopped_service_file_is_upgraded)
+         a_downgrade_is_refused, a_stopped_service_file_is_upgraded, a_backup_of_another_version_is_refused,
+         the_mount_point_may_stay)
 
 
 def main():
     images.need("nft")
+    images.need("restic")
     references = {version: postgres_images.reference(version) for version in (15, 18)}
     with Sites(eu=1) as sites:
         references.update(write_other_images(str(sites["eu"].directory / "layout")))

@@ -102,6 +102,15 @@ static void reveal_data_settings(struct run_intent *intent, const struct bundle 
     }
 }
 
+static void describe_server(struct run_intent *intent, const struct service_spec *spec,
+                            const struct bundle *bundle, struct arena *mem)
+{
+    intent->argv_n = spec->argv_n;
+    intent->env = spec->env;
+    intent->env_n = spec->env_n;
+    reveal_data_settings(intent, bundle, mem);
+}
+
 /* Also checks that the version `next` fits the instance's data, unless a snapshot is going to replace them. */
 static uint64_t start_update_probe(struct context *c, struct turn *t,
                                    const struct local_instance *i, const struct service *s,
@@ -118,9 +127,6 @@ static uint64_t start_update_probe(struct context *c, struct turn *t,
         return start_probe(c, t, &intent);
     slot_print(&slot, &i->slot);
     intent.slot = buf_bytes(&slot);
-    intent.argv_n = next->argv_n;
-    intent.env = next->env;
-    intent.env_n = next->env_n;
     intent.postgres.enabled = spec_syncs_postgres(next);
     if (ulid_is_zero(&snapshot))
         intent.upgrade = data_upgrade_make_options(t->state, &s->id, &s->row.spec, next,
@@ -128,12 +134,53 @@ static uint64_t start_update_probe(struct context *c, struct turn *t,
     if (s->has_verdict) /* it has done that before, and returns after the failure of a later version */
         intent.upgrade.action = DATA_UPGRADE_NONE;
     volume_mounts_resolve(c, &intent.container, mem);
-    reveal_data_settings(&intent, &bundle, mem);
+    describe_server(&intent, next, &bundle, mem);
     uint64_t number = start_probe(c, t, &intent);
 
     bundles_wipe(&bundle);
     buf_deinit(&slot);
     return number;
+}
+
+static const struct mount_spec *name_volumes_by_part(const struct service_spec *spec,
+                                                     struct arena *mem)
+{
+    struct mount_spec *mounts = arena_array(mem, spec->container.mounts_n + 1, sizeof(*mounts));
+
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        mounts[k] = spec->container.mounts[k];
+        if (mounts[k].kind == MOUNT_KIND_VOLUME)
+            mounts[k].host = backup_volume_dir_name(spec, mounts[k].volume, mem);
+    }
+    return mounts;
+}
+
+struct bytes preflight_encode_restore_probe(struct context *c, struct turn *t,
+                                            const struct service *s,
+                                            const struct service_spec *spec, struct arena *mem)
+{
+    struct upgrade_options options = data_upgrade_make_options(t->state, &s->id, &s->row.spec, spec,
+                                                               /* has_worked= */ true, mem);
+    struct bytes ret = {0};
+    struct buf encoded = {0};
+    struct bundle bundle;
+
+    if (!options.service.len ||
+        bundles_open_part(&bundle, c, t->state, spec->stack.name, &spec->sealed, mem))
+        return ret;
+    struct run_intent intent = make_intent(c, t, spec);
+
+    /* A restore is no request to convert the data, even if the deploy of this version was one. */
+    intent.upgrade.service = options.service;
+    intent.container.mounts = name_volumes_by_part(spec, mem);
+    describe_server(&intent, spec, &bundle, mem);
+    run_intent_encode(&encoded, &intent);
+    if (encoded.len <= BACKUP_ORDER_PROBE_MAX)
+        ret = arena_bytes(mem, buf_bytes(&encoded));
+    keys_wipe(encoded.data, encoded.len);
+    buf_deinit(&encoded);
+    bundles_wipe(&bundle);
+    return ret;
 }
 
 static bool needs_strict_check(const struct service_spec *next)

@@ -18,6 +18,11 @@ struct context;
  * and the event only confirms that all current rows are on disk. */
 uint64_t preflight_start(struct context *c, struct turn *t, const struct service_spec *spec);
 
+/* Returns `probe` of the backup_order that fetches data for `spec`, a version of `s`. The caller wipes it. */
+struct bytes preflight_encode_restore_probe(struct context *c, struct turn *t,
+                                            const struct service *s,
+                                            const struct service_spec *spec, struct arena *mem);
+
 /* Whether the running instance may be stopped for the service's current version. Starts the check if needed. After a
  * failure, lowers *at_us to the time of the retry. */
 bool preflight_allows(struct context *c, struct turn *t, struct local_instance *i,

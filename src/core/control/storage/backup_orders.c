@@ -154,6 +154,7 @@ void backup_order_wipe(const struct backup_order *order)
     wipe_value(order->password);
     wipe_value(order->next_password);
     wipe_value(order->credentials);
+    wipe_value(order->probe);
     if (order->postgres)
         wipe_value(order->postgres->replay);
     for (uint32_t k = 0; k < order->secrets_n; k++)

@@ -547,6 +547,14 @@ static bool is_drill(const struct service_spec *spec)
     return restore_drill_origin(spec).len || (!spec->backup && rehearsal_name_matches(spec->name));
 }
 
+/* A stopped service takes any backup, so that it can be converted or get its image. So does a slot that awaits a
+ * recovery, which has no data to lose. */
+static bool must_open_backup(const struct slot_ctx *v)
+{
+    return is_drill(v->spec) ||
+           (is_slot_wanted(v) && !restore_holds_cover(v->t->state, v->spec, &v->scope->slot));
+}
+
 static void start_fetch(struct slot_ctx *v, const struct backup_request_row *request)
 {
     struct backup_order order = make_order(v, BACKUP_TASK_FETCH);
@@ -554,6 +562,8 @@ static void start_fetch(struct slot_ctx *v, const struct backup_request_row *req
 
     if (!error)
         error = timed_restore_complete_fetch(&order, v->c, v->t, v->service, request, v->mem);
+    if (must_open_backup(v))
+        order.probe = preflight_encode_restore_probe(v->c, v->t, v->service, v->spec, v->mem);
     order.snapshot = request->snapshot;
     order.at_ms = request->at_ms;
     order.discard = is_drill(v->spec);
