@@ -553,8 +553,9 @@ void control_on_sample(struct control *c, struct turn *t)
     c->alerts.inputs.network_down = c->network.problem.len > 0;
     c->alerts.inputs.ipv6_down = c->network.status.ipv6_problem.len > 0;
     c->alerts.inputs.port_conflicts = c->network.status.ports_in_use_n;
-    c->alerts.inputs.disk_failed = disk_watch_tick(&c->storage.disk, &c->context, t,
-                                                   inventory_has_data(&c->storage.inventory));
+    c->alerts.inputs.disk_failed =
+        disk_watch_tick(&c->storage.disk, &c->local_instances, &c->context, t,
+                        inventory_has_data(&c->storage.inventory));
     c->alerts.inputs.data_hidden = c->storage.disk.hides_data;
     network_tick(&c->network, &c->context, t, c->endpoints.discovery.mesh_used);
     eviction_setting_apply_default(&c->context, t);

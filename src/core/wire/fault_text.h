@@ -21,6 +21,8 @@ static inline const char *data_fault_text(enum data_fault fault)
 #define FAULT_TEXT_DISK_FULL  "its disk is full"
 /* The result of a probe after a disk was mounted over the data. */
 #define FAULT_TEXT_HIDDEN "a mount hides its data"
+/* The same for a host path, which follows this text. */
+#define FAULT_TEXT_PATH_HIDDEN "a mount hides the host path "
 
 /* The `drill` of a realm. */
 #define FAULT_TEXT_DRILL_PENDING "in progress: not all are healthy"

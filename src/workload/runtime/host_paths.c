@@ -6,12 +6,15 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
 #include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define MOUNT_TABLE "/proc/self/mounts"
@@ -97,6 +100,38 @@ static bool has_content(const char *path)
     return found;
 }
 
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+/* Whether a later mount covers files that `path` has on the file system at `recorded`. A clone of that mount lacks the
+ * mounts below it. Where the kernel refuses to make one, an empty path is taken as the sign. */
+static bool is_hidden(const char *path, const char *recorded, struct arena *mem)
+{
+    const char *current = find_file_system(MOUNT_TABLE, path, mem).point;
+
+    if (!*recorded || strcmp(current, recorded) == 0 || !is_within(recorded, current) ||
+        !is_mounted(recorded, mem))
+        return false;
+    int clone = open_tree(AT_FDCWD, recorded, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+
+    if (clone < 0)
+        return !has_content(path);
+    const char *covered = arena_printf(mem, "/proc/self/fd/%d/%s", clone, path + strlen(recorded));
+    bool hides = has_content(covered) && !is_same_file(covered, path);
+
+    close(clone);
+    return hides;
+}
+
+static const char *read_mount_point(const struct host_path *p)
+{
+    return arena_str(p->mem, rundir_read(p->records, p->mount_file, p->mem));
+}
+
 static bool was_used_by_service(const struct host_path *p)
 {
     struct bytes id = rundir_read(p->records, p->service_file, p->mem);
@@ -110,7 +145,7 @@ static bool check_path(const struct host_path *p)
     const char *path = resolve_links(p->path, p->mem);
     const char *current = find_file_system(MOUNT_TABLE, path, p->mem).point;
     const char *configured = find_file_system(FSTAB, path, p->mem).point;
-    const char *recorded = arena_str(p->mem, rundir_read(p->records, p->mount_file, p->mem));
+    const char *recorded = read_mount_point(p);
 
     if (is_missing && p->must_exist)
         return true;
@@ -121,6 +156,11 @@ static bool check_path(const struct host_path *p)
                    is_empty && strcmp(configured, recorded) == 0 ? "remove it from " FSTAB " and "
                                                                  : "",
                    is_missing ? "create the path and " : "", p->records, p->mount_file);
+    else if (is_hidden(path, recorded, p->mem))
+        buf_printf(p->why,
+                   "%s: the mount at %s hides its files. Unmount it, or delete %s/%s if they were "
+                   "copied to it with the service stopped",
+                   p->path, current, p->records, p->mount_file);
     else if (is_empty && !is_within(configured, current))
         buf_printf(p->why, "%s: %s is not mounted. Mount it, or remove it from " FSTAB, p->path,
                    configured);
@@ -232,6 +272,35 @@ bool host_paths_record(const char *data, const struct run_intent *intent)
 bool host_paths_adopt(const char *data, const struct run_intent *intent)
 {
     return visit_paths(data, intent, adopt_path, /* why= */ NULL);
+}
+
+static bool check_visible(const struct host_path *p)
+{
+    if (!is_hidden(p->path, read_mount_point(p), p->mem))
+        return true;
+    buf_str(p->why, p->path);
+    return false;
+}
+
+bool host_paths_find_hidden(const char *data, struct buf *ret_path)
+{
+    struct arena mem = {0};
+    DIR *instances = opendir(arena_printf(&mem, "%s/run", data));
+    bool found = false;
+
+    for (const struct dirent *e; instances && !found && (e = readdir(instances));
+         arena_reset(&mem)) {
+        const char *dir = arena_printf(&mem, "%s/run/%s", data, e->d_name);
+        struct run_intent intent;
+        struct run_exit end;
+
+        found = rundir_read_intent(dir, &intent, &mem) && !rundir_read_exit(dir, &end) &&
+                !visit_paths(data, &intent, check_visible, ret_path);
+    }
+    if (instances)
+        closedir(instances);
+    arena_deinit(&mem);
+    return found;
 }
 
 static bool find_special_file(char *root, struct buf *why)

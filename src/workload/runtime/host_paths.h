@@ -7,6 +7,8 @@
  * A path is not ready in these cases:
  *
  * - The file system on which a container has last used it is not mounted.
+ * - A later mount covers the files that it has on that file system. The new disk may have a copy, but a container that
+ *   was running has kept writing to the covered files.
  * - It is missing or empty, and a file system that /etc/fstab lists for it is not mounted.
  * - It is missing, although this service has used it. That is expected below /tmp and /var/tmp, and on a tmpfs.
  *
@@ -29,6 +31,10 @@ bool host_paths_record(const char *data, const struct run_intent *intent);
 /* The same for a running container, which release 0.4.0 may have started. It only adds missing records, and does not
  * access the paths. */
 bool host_paths_adopt(const char *data, const struct run_intent *intent);
+
+/* Finds a path of this host's instances whose files a later mount covers, for the alert `data-hidden`. It accesses a
+ * path only if that has changed its file system, and so does not follow links. */
+bool host_paths_find_hidden(const char *data, struct buf *ret_path);
 
 /* Looks for a socket, pipe or device, which a read-only mount does not protect, and describes it in `why`. It does not
  * search /usr, which is large and static. */

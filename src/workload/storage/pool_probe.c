@@ -4,6 +4,7 @@
 #include "core/wire/text.h"
 #include "lib/os/disk_usage.h"
 #include "workload/runtime/data_disk.h"
+#include "workload/runtime/host_paths.h"
 #include "workload/runtime/storage_layout.h"
 
 #include <errno.h>
@@ -88,6 +89,18 @@ static void probe_set(struct pool_set *s, void *arg)
     s->result.fault = wire_text_sanitize(&s->job->mem, bytes_str(fault), POOL_RESULT_FAULT_MAX);
 }
 
+static void probe_host_paths(struct pool_set *s)
+{
+    struct arena *mem = &s->job->mem;
+    struct buf path = {0};
+
+    if (host_paths_find_hidden(s->job->data, &path))
+        s->result.fault = wire_text_sanitize(
+            mem, bytes_str(arena_printf(mem, FAULT_TEXT_PATH_HIDDEN "%s", buf_cstr(&path))),
+            POOL_RESULT_FAULT_MAX);
+    buf_deinit(&path);
+}
+
 bool pool_probe_run(struct pool_set *s)
 {
     struct arena *mem = &s->job->mem;
@@ -106,5 +119,7 @@ bool pool_probe_run(struct pool_set *s)
         has_set ? arena_printf(mem, "%s/" POOL_DIRECTORY "/%s", p.data, ulid_text(&s->order->set).s)
                 : p.data;
     probe_set(s, &p);
+    if (!has_set && !s->result.fault.len)
+        probe_host_paths(s);
     return true;
 }

@@ -146,6 +146,46 @@ def a_path_that_disappears_is_not_created_again(cluster):
     p.kith("down")
 
 
+def a_disk_over_a_path_is_reported(cluster):
+    """The next start waits, also if the disk has a copy. It needs no remedy if the files were moved."""
+    def is_reported():
+        return "a disk was mounted over the data of h1" in cluster.peers[0].kith("status", check=False).stdout
+
+    def cover_and_start():
+        disk.mount()
+        p.kith("start", "app")
+
+    outer = Disk(cluster, "outer")
+    disk = Disk(cluster, "outer/inner")
+    disk.unmount()
+    (disk.path / "row").write_text("new")
+    p = project(cluster, "covered", disk.path)
+    p.kith("deploy")
+    disk.mount()
+    wait("the alert", is_reported, PATIENCE_S, 0.5)
+    p.kith("stop", "app", "--wait")
+    p.kith("start", "app")
+    await_status(p, f"{disk.path}: the mount at {disk.path} hides its files")
+    disk.unmount()
+    await_row(p, "new")
+    wait("the end of the alert", lambda: not is_reported(), PATIENCE_S, 0.5)
+
+    p.kith("stop", "app", "--wait")
+    cover_and_start()
+    record = pathlib.Path(re.search(r"delete (\S+) if they were copied", await_status(p, "hides its files"))[1])
+    record.unlink()
+    await_row(p, "old")
+
+    p.kith("stop", "app", "--wait")
+    disk.unmount()
+    record.write_text(str(outer.path))
+    (disk.path / "row").unlink()
+    cover_and_start()
+    await_row(p, "old")
+    p.kith("down")
+    disk.unmount()
+
+
 def a_temporary_path_is_created_again(cluster):
     """A reboot empties a tmpfs."""
     memory = pathlib.Path(cluster.folder, "mnt/memory")
@@ -196,7 +236,7 @@ def main():
         sh("mount", "--bind", str(cluster.fstab), "/etc/fstab")
         start(cluster)
         status = story(*on(cluster, a_late_disk_is_awaited, a_disk_can_be_given_up, the_remedy_has_all_steps, fstab_protects_a_first_deploy,
-                           a_path_that_disappears_is_not_created_again, a_temporary_path_is_created_again),
+                           a_path_that_disappears_is_not_created_again, a_disk_over_a_path_is_reported, a_temporary_path_is_created_again),
                        an_upgrade_protects_running_containers)
         for path in filter(os.path.ismount, pathlib.Path(cluster.folder).glob("mnt/*")):
             sh("umount", "--lazy", str(path))

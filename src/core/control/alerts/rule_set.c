@@ -280,7 +280,7 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("a disk was mounted over the data of {subject}"),
      .advice = TEXT(
-         "Unmount DATA/data on that host. If the data were copied to that disk with their services stopped, delete DATA/data.local instead.")},
+         "Unmount DATA/data on that host, or the host path that its log names. If DATA/data was copied to that disk with its services stopped, delete DATA/data.local instead.")},
     {.name = TEXT("data-fault"),
      .series = TEXT("kith/data_fault"),
      .condition = TEXT("kith/data_fault > 0"),

@@ -118,9 +118,31 @@ static void test_hidden_data_are_not_a_failed_disk(void **state)
     world_free(w);
 }
 
+static void test_a_host_path_is_watched_only_for_mounts(void **state)
+{
+    (void)state;
+    struct world *w = run_service(DATA_KIND_CACHE);
+    struct service_spec spec = world_spec("files", 1, NULL);
+
+    spec.container.image = bytes_str("app");
+    spec.container.mounts = &(struct mount_spec){
+        .kind = MOUNT_KIND_HOST, .target = bytes_str("/files"), .host = bytes_str("/srv/files")};
+    spec.container.mounts_n = 1;
+    world_apply(w, 0, &spec, 1);
+    disk.fault = FAULT_TEXT_PATH_HIDDEN "/srv/files";
+    const struct alert_inputs *inputs = sample_for(w, TWO_PROBES);
+
+    assert_true(inputs->data_hidden && !inputs->disk_failed);
+    disk.fault = FAULT_TEXT_DISK_FULL;
+    inputs = sample_for(w, TWO_PROBES);
+    assert_false(inputs->data_hidden || inputs->disk_failed);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_host_path_is_watched_only_for_mounts),
         cmocka_unit_test(test_only_a_host_with_data_is_probed),
         cmocka_unit_test(test_a_fault_lasts_until_a_probe_succeeds),
         cmocka_unit_test(test_a_hung_disk_gets_one_probe),
