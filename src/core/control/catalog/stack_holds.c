@@ -100,6 +100,21 @@ const char *stack_holds_wait_reason(const struct state *state, const struct serv
     return NULL;
 }
 
+const char *stack_holds_refuse_release(const struct state *state, struct bytes stack,
+                                       struct arena *mem)
+{
+    enum stack_hold hold = stack_holds_get(state, stack).hold;
+
+    if (hold != STACK_HOLD_EXPORTING && hold != STACK_HOLD_EXPORTED)
+        return NULL;
+    return arena_printf(
+        mem,
+        "an export to Docker keeps the stack stopped%s. If it was interrupted, repeat `kith export docker " BYTES_FMT
+        "`, or run `kith export cancel " BYTES_FMT "`",
+        hold == STACK_HOLD_EXPORTED ? ", and Docker may be serving already" : "", BYTES_ARG(stack),
+        BYTES_ARG(stack));
+}
+
 static bool has_running_dependent(const struct catalog *c, struct bytes name)
 {
     const struct service *s;

@@ -25,6 +25,9 @@ bool stack_holds_is_importing(const struct catalog *c, struct bytes volume);
 /* These return why an instance must not start, and why it must stop now, or NULL. */
 const char *stack_holds_wait_reason(const struct state *state, const struct service_spec *spec);
 const char *stack_holds_stop_reason(const struct catalog *c, const struct service_spec *spec);
+/* Returns, in `mem`, why a release of the stack could not start, or NULL. An import deploys under its own hold. */
+const char *stack_holds_refuse_release(const struct state *state, struct bytes stack,
+                                       struct arena *mem);
 
 /* Returns when the stack's instances were last kept from starting, on the clock of t->now_us, or 0. */
 kith_time stack_holds_last_stopped_us(const struct turn *t, struct bytes stack);

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/catalog/spec_items.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/commands/bus_twins.h"
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/desired_state.h"
@@ -641,11 +642,14 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
     struct service_spec *specs = arena_array(mem, request->specs_n, sizeof(*specs));
     uint8_t *visited = arena_array(mem, request->specs_n, sizeof(*visited));
     const struct deployment *d = request->deployment;
+    const char *held = d ? stack_holds_refuse_release(t->state, d->stack, mem) : NULL;
     struct prepare_args p = {ret, c, t, who, mem, err};
 
     *ret = (struct deploy){.request = *request,
                            .stacks = arena_array(mem, request->specs_n + 1, sizeof(*ret->stacks))};
     ret->request.specs = specs;
+    if (held)
+        return refuse_deploy(&p, (struct bytes){0}, "%s", held);
     if (!validate_apply(&c->catalog, request, ids, err) ||
         !spec_ownership_validate(&c->catalog, request, err) ||
         !validate_listeners(&c->catalog, t->state, request, err) ||

@@ -5,6 +5,7 @@
 #include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/snapshot_rows.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/new_version.h"
@@ -559,7 +560,8 @@ void release_rollback_run(struct control *c, struct turn *t, const struct incomi
 
     if (roll_back_release_decode(&request, in->payload, &mem, &err))
         reply_malformed(t, in, &err);
-    else if ((why = release_rollback_prepare(&plan, &c->context, t, &request, &mem)) != NULL)
+    else if ((why = stack_holds_refuse_release(t->state, request.stack, &mem)) != NULL ||
+             (why = release_rollback_prepare(&plan, &c->context, t, &request, &mem)) != NULL)
         refuse_rollback(c, t, in, &request, why);
     else
         run_plan(c, t, in, &plan, &mem);

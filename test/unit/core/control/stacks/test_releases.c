@@ -1,4 +1,5 @@
 #include "core/control/alerts/alert_inputs.h"
+#include "core/control/catalog/stack_holds.h"
 #include "core/control/endpoints/discovery_mesh.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/wire/gen/source.h"
@@ -1101,9 +1102,45 @@ static void a_deploy_after_a_downgrade_awaits_its_migration(void **state)
     world_free(w);
 }
 
+static void hold_shop(struct world *w, enum stack_hold hold)
+{
+    struct turn t = world_begin(w->nodes);
+
+    assert_int_equal(
+        stack_holds_put(t.state, &(struct stack_hold_row){bytes_str("shop"), hold,
+                                                          w->nodes->control->context.self}),
+        0);
+    world_finish(w->nodes, &t);
+    world_pass(w, SOON);
+}
+
+static void test_an_export_refuses_releases(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    for (unsigned version = 1; version <= 2; version++) {
+        shop_send(w, 0, (struct shop){.web = version});
+        world_pass(w, SOON);
+    }
+    for (enum stack_hold hold = STACK_HOLD_EXPORTING; hold <= STACK_HOLD_EXPORTED; hold++) {
+        hold_shop(w, hold);
+        shop_send(w, 0, (struct shop){.web = 3});
+        assert_true(world_refused(w, "`kith export cancel shop`"));
+        ask(w, 0, WIRE_ROLL_BACK_RELEASE, &(struct roll_back_release){.stack = bytes_str("shop")});
+        assert_true(world_refused(w, "`kith export cancel shop`"));
+    }
+    hold_shop(w, STACK_HOLD_IMPORTING);
+    shop_send(w, 0, (struct shop){.web = 3});
+    hold_shop(w, STACK_HOLD_NONE);
+    assert_true(runs(w, "shop-web", 3));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_export_refuses_releases),
         cmocka_unit_test(a_deploy_after_a_downgrade_awaits_its_migration),
         cmocka_unit_test(an_undo_stops_what_an_unfinished_deploy_has_started),
         cmocka_unit_test(a_version_that_a_user_rolls_back_never_becomes_live),
