@@ -202,6 +202,8 @@ static void on_verdict_timer(struct detect *d, struct turn *t, struct probe_stat
 /* A probe that is outstanding for this long at a tick counts against this peer's local health. */
 #define ACK_LATE       (500 * KITH_MS)
 #define TICK_TOLERANCE (2 * KITH_MS)
+/* A peer that loses many packets has two overdue subjects more often than this. */
+#define EXCUSE_ONE_AFTER (10 * KITH_SEC)
 
 struct detect *detect_new(struct gossip_ctx *core)
 {
@@ -478,6 +480,16 @@ static kith_time next_tick_us(const struct detect *d, const struct turn *t)
     return t->now_us + wait_us + (wait_us < TICK_TOLERANCE ? DETECT_PERIOD : 0);
 }
 
+/* This peer counts as healthy while at most a quarter of its subjects are overdue. Among two or three, one is excused
+ * if the rest keep responding. It may be down, and until this peer has refuted its own death, the others may be too
+ * few to declare that. */
+static bool assess_health(struct detect *d, kith_time now_us, size_t probed, size_t missed)
+{
+    if (missed > 1 || missed == probed)
+        d->excuses_one_from_us = now_us + EXCUSE_ONE_AFTER;
+    return 4 * missed <= probed || now_us >= d->excuses_one_from_us;
+}
+
 static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
 {
     struct probe_state *ps, *next;
@@ -505,8 +517,7 @@ static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
     propagate_lag(d);
     local_health_on_round(&d->local_health, probed, missed);
     d->core->counts.doubt = d->local_health.score;
-    /* This peer counts as healthy while at most a quarter of its subjects are overdue. */
-    if (4 * missed > probed)
+    if (!assess_health(d, t->now_us, probed, missed))
         d->core->healthy_since_us = 0;
     else if (d->core->healthy_since_us == 0)
         d->core->healthy_since_us = t->now_us;

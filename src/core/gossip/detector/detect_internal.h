@@ -23,12 +23,13 @@ struct detect {
     uint64_t dead_nonce;
     uint32_t timer_generation;
     bool started;
-    bool ring_changed;          /* the subjects (observed members) must be recomputed */
-    bool member_removed;        /* that change removed a member */
-    bool first_probe_armed;     /* TIMER_FIRST_PROBE is set */
-    bool had_subjects;          /* subjects have been assigned at least once */
-    unsigned first_ack_count;   /* number of members that have sent a first ack */
-    kith_time first_ack_max_us; /* the slowest first ack, including connection setup */
+    bool ring_changed;             /* the subjects (observed members) must be recomputed */
+    bool member_removed;           /* that change removed a member */
+    bool first_probe_armed;        /* TIMER_FIRST_PROBE is set */
+    bool had_subjects;             /* subjects have been assigned at least once */
+    unsigned first_ack_count;      /* number of members that have sent a first ack */
+    kith_time first_ack_max_us;    /* the slowest first ack, including connection setup */
+    kith_time excuses_one_from_us; /* from then on, one overdue subject is not this peer's fault */
 };
 
 /* Sets the member's probe timer to `due_us`, replacing any earlier timer. */

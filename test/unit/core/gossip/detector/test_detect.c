@@ -372,6 +372,43 @@ static void peer_with_heavy_packet_loss_does_not_flap(void **unused)
     cluster_free(c);
 }
 
+static void one_of_three_with_heavy_packet_loss_does_not_flap(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(3);
+    size_t falls = 0;
+    bool dead = false;
+    c->loss_of[2] = 800;
+    for (int i = 0; i < 5 * 60 * 4; i++) {
+        cluster_run(c, 250 * KITH_MS);
+        bool now = node_sees(c, 0, 2) == MEMBER_STATE_DEAD;
+        falls += now && !dead;
+        dead = now;
+    }
+    assert_in_range(falls, 1, 3);
+    cluster_free(c);
+}
+
+/* Until it has refuted, the third peer has no second observer, and so cannot declare the silent one dead. */
+static void a_silent_peer_does_not_delay_a_second_refutation(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(3);
+    for (int outage = 1; outage <= 2; outage++) {
+        cluster_split(c, 1, true);
+        cluster_run(c, 10 * KITH_SEC);
+        assert_int_equal(node_sees(c, 2, 0), MEMBER_STATE_DEAD);
+        if (outage == 2)
+            node_vanish(c, 1);
+        cluster_split(c, 1, false);
+        cluster_run(c, 20 * KITH_SEC);
+        assert_int_equal(node_sees(c, 2, 0), MEMBER_STATE_ALIVE);
+    }
+    assert_int_equal(node_sees(c, 0, 1), MEMBER_STATE_DEAD);
+    assert_int_equal(node_sees(c, 2, 1), MEMBER_STATE_DEAD);
+    cluster_free(c);
+}
+
 static size_t accuse(struct cluster *c, size_t who, uint64_t incarnation)
 {
     struct stranger by = {.id = node_id(c, 1), .boot = {"b"}, .socket = SOCKET_PROBE, .route = 1};
@@ -705,6 +742,8 @@ int main(void)
         cmocka_unit_test(two_that_do_not_see_each_other_are_both_alive),
         cmocka_unit_test(peer_that_receives_nothing_spreads_no_verdicts),
         cmocka_unit_test(peer_with_heavy_packet_loss_does_not_flap),
+        cmocka_unit_test(one_of_three_with_heavy_packet_loss_does_not_flap),
+        cmocka_unit_test(a_silent_peer_does_not_delay_a_second_refutation),
         cmocka_unit_test(a_wrong_accusation_is_refuted_and_an_absurd_one_refused),
         cmocka_unit_test(high_latency_extends_the_timeout),
         cmocka_unit_test(single_false_reporter_causes_no_verdict),
