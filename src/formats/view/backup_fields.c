@@ -57,7 +57,14 @@ static json_t *make_window(const void *item)
 {
     const struct backup_info *info = item;
 
-    return print_windows(info, info->windows_n ? info->windows_n - 1 : 0, info->windows_n);
+    json_t *last = print_windows(info, info->windows_n ? info->windows_n - 1 : 0, info->windows_n);
+
+    if (info->windows_n < 2)
+        return last;
+    json_t *value = json_sprintf("%s (+%u earlier)", json_string_value(last), info->windows_n - 1);
+
+    json_decref(last);
+    return value;
 }
 
 static json_t *make_earlier_windows(const void *item)

@@ -118,8 +118,9 @@ static int print_result(struct kith *k, const struct provision *p, kith_time too
     if (p->backup.len)
         buf_str(
             &k->out,
-            "Next, run `kith deploy` in each project, because the backup has no shipped files or built images.\n"
-            "Then `kith cluster rebalance` spreads the replicas, which have started on the first host.\n");
+            "Next, run `kith restore -p STACK --lost` for each stack whose data were on none of these disks.\n"
+            "Then run `kith deploy -p STACK` in each project, because the backup has no shipped files or built images.\n"
+            "Finally, `kith cluster rebalance` spreads the replicas, which have started on the first host.\n");
     if (object_is_requested(k)) {
         buf_reset(&k->out);
         object_show(k, json_pack("{s:s, s:s?, s:O, s:f, s:f}", "context", k->context.name,
