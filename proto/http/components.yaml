@@ -1509,6 +1509,7 @@ components:
               plain: {type: boolean, description: 'It is no secret, and may be used anywhere in the file.'}
             required: [name]
         remove: {type: array, items: {type: string}}
+        from: {type: string, description: Also set the variables of this stack that are missing. It needs `run` on that stack too.}
         revision: {type: string, description: The response is 409 unless the variables still have this revision.}
     Source:
       type: object

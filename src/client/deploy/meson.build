@@ -16,6 +16,7 @@ kith_deploy = static_library(
         'builder_image.c',
         'deploy_images.c',
         'deploy_progress.c',
+        'deploy_report.c',
         'deploy_wait.c',
         'digests.c',
         'local_program.c',

@@ -110,6 +110,7 @@ kith_control_sources = files(
     'commands/command_history.c',
     'commands/decision.c',
     'commands/bus_twins.c',
+    'commands/clone_routes.c',
     'commands/deploy.c',
     'commands/release_data.c',
     'commands/release_drift.c',

@@ -94,6 +94,20 @@ def a_redeploy_needs_no_project(cluster):
     expect("the secret in a backup", b"hunter2" in pathlib.Path(cluster.folder, "state").read_bytes(), False)
 
 
+def another_stack_copies_them(cluster):
+    """It keeps the values that it has. The copy needs `run` on both stacks."""
+    p = Project(cluster, "staging", 'services: {web: {%s, image: "%s/app:${TAG:?}", environment: [PASSWORD, WORD]}}' % (
+        QUICK, cluster.registry.addr))
+    p.kith("env", "set", "WORD=own")
+    expect("without `run` on the source", send(cluster, "POST", "staging/variables", {"from": "shop"}, role="stager")[0], 403)
+    has(p.kith("env", "copy", "shpo", status=1), "shpo has no stored variables")
+    has(p.kith("env", "copy", "shop"), "2 set")
+    expect("the values that are shown", {name: v["value"] for name, v in stored(p).items()}, {"TAG": "1", "PASSWORD": None, "WORD": None})
+    p.kith("deploy")
+    sees(p, 'echo "$WORD,$PASSWORD"', "own," + SECRET)
+    p.kith("down", "--volumes")
+
+
 def a_rollback_stays_in_effect(cluster):
     """Neither a moved tag, nor a stored one, nor the source of a service that was rolled back returns unasked."""
     p = cluster.shop
@@ -225,11 +239,14 @@ def main():
             roles = pathlib.Path(cluster.folder, "roles.yaml")
             roles.write_text("role: reader\nrules: [{may: read, on: 'stack:shop'}]\n")
             cluster.peers[0].kith("role", "apply", str(roles))
+            roles.write_text("role: stager\nrules: [{may: read, on: 'stack:shop'}, {may: run, on: 'stack:staging'}]\n")
+            cluster.peers[0].kith("role", "apply", str(roles))
             cluster.peers[0].kith("audit", "on")
-            cluster.tokens = {role: cluster.peers[0].ask("token", "create", role, "--role", role)["token"] for role in ("admin", "reader")}
+            cluster.tokens = {role: cluster.peers[0].ask("token", "create", role, "--role", role)["token"]
+                              for role in ("admin", "reader", "stager")}
             return story(*on(cluster, bad_input_changes_nothing, variables_replace_the_env_file, a_redeploy_needs_no_project,
-                             a_rollback_stays_in_effect, edits_over_http_are_not_lost, images_are_updated_on_a_schedule,
-                             a_rotation_keeps_variables_and_source, a_minority_does_not_redeploy))
+                             another_stack_copies_them, a_rollback_stays_in_effect, edits_over_http_are_not_lost,
+                             images_are_updated_on_a_schedule, a_rotation_keeps_variables_and_source, a_minority_does_not_redeploy))
         finally:
             cluster.registry.stop()
 

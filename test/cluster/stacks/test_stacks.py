@@ -351,7 +351,9 @@ def projects_stay_apart(cluster):
     has(cluster.peers[0].kith("why", "db", check=False).stderr, "could mean blog-db or notes-db")
 
     other = Project(cluster, "elsewhere/blog", text, WHO="other")
-    has(other.kith("deploy", status=1), "--adopt")
+    has(other.kith("deploy", status=1), "add -p blog or --adopt")
+    other.write("services: {db: {build: .}}")  # there is no Dockerfile, so a build would fail with another message
+    has(other.kith("deploy", status=1), "not from here", "add -p blog")
     has(other.kith("down", status=1), "not from here")
     notes.write(text + "  a-b: *base\n")
     notes.kith("deploy")

@@ -378,7 +378,7 @@ def try_clone(world: World, interrupted: bool) -> None:
     require(world.project.protects("worker"))  # Kith refuses to clone a volume without snapshots
     name = f"staging{next(world.numbers)}"
     checkout = Checkout(world.directory / name, name, world.checkout.debian_images, world.checkout.backups)
-    project = replace(world.project, port=CLONE_PORT, ingress=False, backups=False, uploads="none")
+    project = replace(world.project, port=CLONE_PORT, ingress=world.project.ingress and not world.upgrades, backups=False, uploads="none")
     expected = set(world.ledgers["orders"].acknowledged)
 
     def missing() -> str:

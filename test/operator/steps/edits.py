@@ -65,6 +65,9 @@ def stored_variable(world: World) -> None:
     world.kith("auto-update on", *stack, "1h")
     world.kith("env set", *stack, "--stage", f"GREETING={stored.greeting}")
     world.expect_effect("redeploy", world.kith("redeploy", *stack), lambda: differences(world, stored))
+    if not world.upgrades:
+        world.kith("env copy", world.checkout.stack, "-p", "copied")
+        world.kith("env rm", "-p", "copied", "GREETING")  # which fails unless it was copied
     world.kith("env rm", *stack, "--stage", "GREETING")
     world.kith("auto-update off", *stack)
     deploy(world, world.project)

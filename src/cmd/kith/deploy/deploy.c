@@ -4,6 +4,7 @@
 #include "client/admin/stack_clone.h"
 #include "client/admin/volume_changes.h"
 #include "client/deploy/deploy_images.h"
+#include "client/deploy/deploy_report.h"
 #include "client/deploy/deploy_wait.h"
 #include "client/deploy/digests.h"
 #include "client/deploy/mount_survey.h"
@@ -16,16 +17,11 @@
 #include "cmd/kith/deploy/rehearse.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
-#include "core/control/catalog/volumes.h"
-#include "core/wire/gen/ingress.h"
-#include "core/wire/ingress_names.h"
 #include "core/wire/text.h"
 #include "formats/compose/deployment.h"
 #include "formats/compose/origin.h"
 #include "formats/compose/replay.h"
 #include "lib/base/name_syntax.h"
-
-#include <string.h>
 
 #define NOT_DEPLOYED "nothing was deployed"
 
@@ -43,31 +39,8 @@ struct deploy_state {
     struct docker_project docker;
     struct docker_import *import; /* NULL unless it is `kith import docker` */
     bool rehearses;
+    bool lacks_routes; /* of the files, some stay with the source of a clone */
 };
-
-static void report_variables(const struct variable_list *stored)
-{
-    struct buf pending = {0};
-
-    for (uint32_t i = 0; i < stored->variables_n; i++) {
-        const struct variable_info *v = &stored->variables[i];
-
-        if (v->pending)
-            buf_printf(&pending, "%s" BYTES_FMT, pending.len ? ", " : "", BYTES_ARG(v->name));
-        if (v->reverted_release)
-            kith_progress("warning: this restores the value of " BYTES_FMT
-                          " that was rolled back with release %u",
-                          BYTES_ARG(v->name), v->reverted_release);
-        if (v->conflict)
-            kith_progress(
-                "warning: " BYTES_FMT
-                " was edited on two hosts at once: see `kith change conflicts`, and set it again",
-                BYTES_ARG(v->name));
-    }
-    if (pending.len)
-        kith_progress("note: pending variables: %s", buf_cstr(&pending));
-    buf_deinit(&pending);
-}
 
 /* A failed request is no error here, because an old host refuses it. No host accepts a deploy that has missed its
  * stack's variables. */
@@ -89,7 +62,7 @@ static int reload_with_variables(struct kith *k, struct deploy_state *d)
     else if (res.result != KITH_CLIENT_OK)
         cli_disconnect(k);
     if (stored && stored->variables_n) {
-        report_variables(stored);
+        deploy_report_variables(stored);
         recording_use_variables(d->recording, stored);
         (void)recording_load(d->recording, &d->project, &d->services, &d->options);
     }
@@ -138,6 +111,8 @@ static int load_project(struct kith *k, struct deploy_state *d)
     (void)recording_load(d->recording, &d->project, &d->services, &d->options);
     int status = reload_with_variables(k, d);
 
+    if (d->images.clone_source && d->project.name)
+        deploy_report_uncopied_variables(&k->conn, d->images.clone_source, d->project.name);
     return local_project_report(&d->c, NOT_DEPLOYED) ? KITH_FAILED : status;
 }
 
@@ -162,7 +137,7 @@ static int load_stored_project(struct kith *k, struct deploy_state *d)
         return kith_failed(BYTES_FMT ". A redeploy would undo that: correct it, or use --force",
                            BYTES_ARG(release->drift));
     kith_progress("using the source of release %u", release->release);
-    report_variables(stored);
+    deploy_report_variables(stored);
     if (replay_open(d->replay, &d->c, release))
         (void)replay_load(d->replay, arena_str(&d->mem, stack->name), stored, &d->project,
                           &d->services, &d->options);
@@ -262,49 +237,11 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
     describe_source(k, d);
     docker_project_list_ports(&d->docker, deployment);
     deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
+    if (d->images.clone_source)
+        deployment->clone_of =
+            wire_text_sanitize(&d->mem, bytes_str(d->images.clone_source), DEPLOYMENT_CLONE_OF_MAX);
     deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
     return local_project_report(&d->c, NOT_DEPLOYED);
-}
-
-static bool overcommits_host(const struct plan_step *step)
-{
-    return step->overcommits;
-}
-
-static bool mixes_versions(const struct plan_step *step)
-{
-    return step->overlaps;
-}
-
-static bool could_sync(const struct plan_step *step)
-{
-    return step->lacks_sync && step->action != PLAN_ACTION_UNCHANGED;
-}
-
-static bool outruns_volumes(const struct plan_step *step)
-{
-    return step->outruns_volumes && step->action != PLAN_ACTION_UNCHANGED;
-}
-
-static bool is_orphan(const struct plan_step *step)
-{
-    return step->action == PLAN_ACTION_ORPHAN;
-}
-
-/* Prints one line for all matching services. */
-static void report_steps(const struct deploy_plan *plan, bool (*matches)(const struct plan_step *),
-                         const char *level, const char *text)
-{
-    struct buf names = {0};
-
-    for (uint32_t i = 0; i < plan->steps_n; i++) {
-        if (matches(&plan->steps[i]))
-            buf_printf(&names, "%s" BYTES_FMT, names.len ? ", " : "",
-                       BYTES_ARG(plan->steps[i].service));
-    }
-    if (names.len)
-        kith_progress("%s: %s: %s", level, buf_cstr(&names), text);
-    buf_deinit(&names);
 }
 
 /* With -o json, a real deploy prints only its result. */
@@ -333,92 +270,15 @@ static int show_plan(struct kith *k, struct deploy_state *d)
     status = kith_print(k);
     TREE_EACH (note, d->services.notes)
         kith_progress("note: %s", note->key);
-    report_steps(
-        plan, overcommits_host, "warning",
-        "the new reservation does not fit on a replica's host; lower it, or use `kith instance move`");
-    report_steps(
-        plan, mixes_versions, "note",
-        "the old and the new image overlap; if they must not, use one replica and `deploy.update_config.order: stop-first`");
-    report_steps(
-        plan, could_sync, "note",
-        "a failover loses the last commits; with `sync: postgres` under `data` it loses none");
-    report_steps(plan, outruns_volumes, "note",
-                 "after a failover, its rows can name files that the other volumes have lost");
-    report_steps(plan, is_orphan, "warning", "no longer in the file; remove with --remove-orphans");
+    deploy_report_plan(plan);
+    for (uint32_t i = 0; i < plan->steps_n; i++)
+        d->lacks_routes |= plan->steps[i].lacks_routes;
     return status;
-}
-
-static void print_ingress_problems(struct connection *conn)
-{
-    const struct ingress_info *ingress = connection_query(
-        conn, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO, CONN_TIMEOUT_MS);
-
-    for (uint32_t i = 0; ingress && i < ingress->problems_n; i++)
-        kith_progress("warning: " BYTES_FMT, BYTES_ARG(ingress->problems[i]));
-}
-
-/* The scheme is http, because that works both before and after a name has its certificate. */
-static void print_urls(struct connection *conn, const struct service_spec *specs, uint32_t n)
-{
-    bool printed = false;
-
-    for (uint32_t i = 0; i < n; i++) {
-        for (uint32_t k = 0; k < ingress_names_count(&specs[i].mesh); k++) {
-            struct route_spec route =
-                ingress_routes_get(&specs[i].mesh, ingress_names_route(&specs[i].mesh, k));
-
-            if (!printed)
-                kith_progress("`kith certs` shows whether these names resolve and have HTTPS:");
-            printed = true;
-            kith_progress(
-                BYTES_FMT ": http://" BYTES_FMT BYTES_FMT, BYTES_ARG(specs[i].stack.service),
-                BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host), BYTES_ARG(route.path));
-        }
-    }
-    if (printed)
-        print_ingress_problems(conn);
-}
-
-/* A deploy waits for the admission of a standby, but not if something prevents that. */
-static void print_unprotected(struct connection *conn, const struct apply *request)
-{
-    bool syncs = false;
-
-    for (uint32_t i = 0; i < request->specs_n; i++)
-        syncs |= spec_syncs_postgres(&request->specs[i]);
-    const struct volume_list *list =
-        syncs ? connection_query(conn, WIRE_GET_VOLUMES,
-                                 &(struct get_volumes){.stack = request->deployment->stack},
-                                 WIRE_VOLUME_LIST, CONN_TIMEOUT_MS)
-              : NULL;
-
-    for (uint32_t i = 0; list && i < list->volumes_n; i++) {
-        const struct volume_info *v = &list->volumes[i];
-
-        if (v->sync && !v->sync->is_protected)
-            kith_progress("warning: the database in " BYTES_FMT " is unprotected: " BYTES_FMT,
-                          BYTES_ARG(v->name), BYTES_ARG(v->sync->reason));
-    }
 }
 
 static int sync_volume(void *conn, struct bytes volume, struct bytes digest)
 {
     return volume_sync(conn, volume, digest);
-}
-
-/* Prints the warnings that end the host's response. */
-static void print_warnings(const struct changed *accepted, struct arena *mem)
-{
-    static const char separator[] = "; warning: ";
-
-    for (char *next = strstr(arena_str(mem, accepted->text), separator); next;) {
-        char *warning = next + strlen(separator);
-
-        next = strstr(warning, separator);
-        if (next)
-            *next = '\0';
-        kith_progress("warning: %s", warning);
-    }
 }
 
 static int clone_volumes(struct kith *k, const struct deploy_state *d)
@@ -470,7 +330,7 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
 
     if (!accepted)
         return status;
-    print_warnings(accepted, &d->mem);
+    deploy_report_warnings(accepted, &d->mem);
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_RESTORE) && recovery_await_deploy(&k->conn, &request))
         return KITH_FAILED;
@@ -494,9 +354,27 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = docker_import_commit(d->import, &d->services);
     if (status != KITH_DONE)
         return status;
-    print_urls(&k->conn, request.specs, request.specs_n);
-    print_unprotected(&k->conn, &request);
+    if (!d->lacks_routes)
+        deploy_report_urls(&k->conn, request.specs, request.specs_n);
+    deploy_report_unprotected(&k->conn, &request);
     return status;
+}
+
+/* The plan is refused for another origin too, but only after the builds, which take minutes. */
+static int check_origin(struct kith *k, struct deploy_state *d)
+{
+    struct compose_project unrecorded = d->project; /* git's configuration may hold a password */
+    int status;
+
+    if (!d->services.builds || d->project.named || d->replay || d->archive || d->import ||
+        args_has(&k->args, FLAG_ADOPT) || args_has(&k->args, FLAG_ORIGIN))
+        return KITH_DONE;
+    unrecorded.files = local_project_files;
+    struct stack_choice choice = {d->project.name, compose_origin(&unrecorded, &d->mem)};
+    const struct stack_list *found = cli_request(
+        k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(choice.name)}, WIRE_STACK_LIST, &status);
+
+    return found && found->stacks_n ? stacks_check_origin(choice, found->stacks) : status;
 }
 
 static int run_deploy(struct kith *k, struct deploy_state *d)
@@ -504,6 +382,8 @@ static int run_deploy(struct kith *k, struct deploy_state *d)
     int status = d->replay ? load_stored_project(k, d) : load_project(k, d);
 
     k->uploads.can_sync = true;
+    if (status == KITH_DONE)
+        status = check_origin(k, d);
     if (status == KITH_DONE)
         status = docker_project_survey(&d->docker, &d->project, &d->services);
     if (status == KITH_DONE)

@@ -1,4 +1,4 @@
-/* `kith env set|import|list|rm`. */
+/* `kith env set|import|copy|list|rm`. */
 #include "cmd/kith/access/secrets.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
@@ -156,6 +156,15 @@ int kith_env_import(struct kith *k)
             (struct variable_value){.name = bytes_str(item->key), .value = bytes_str(item->text)};
     }
     return set_variables(k, values, count);
+}
+
+int kith_env_copy(struct kith *k)
+{
+    struct change_variables request = {.from = bytes_str(k->args.words[0])};
+    struct env_target target;
+    int status = find_target(k, &target);
+
+    return target.stored ? change_and_release(k, &target, request) : status;
 }
 
 int kith_env_rm(struct kith *k)

@@ -57,6 +57,15 @@ bool stacks_is_chosen(struct stack_choice choice, const struct stack_info *stack
            (!choice.origin || !stack->origin.len || bytes_equal_str(stack->origin, choice.origin));
 }
 
+int stacks_check_origin(struct stack_choice choice, const struct stack_info *stack)
+{
+    if (stacks_is_chosen(choice, stack))
+        return KITH_DONE;
+    return kith_failed("the stack %s was deployed from " BYTES_FMT
+                       ", not from here: if it is meant, add -p %s",
+                       choice.name, BYTES_ARG(stack->origin), choice.name);
+}
+
 const struct stack_info *stacks_require(struct kith *k, const char *name, int *ret_status)
 {
     struct stack_choice choice = {.name = name};
@@ -77,10 +86,8 @@ const struct stack_info *stacks_require(struct kith *k, const char *name, int *r
         suggest_stack(&k->conn, choice.name);
         return NULL;
     }
-    if (all && !stacks_is_chosen(choice, all->stacks))
-        *ret_status = kith_failed("the stack %s was deployed from " BYTES_FMT
-                                  ", not from here: if it is meant, add -p %s",
-                                  choice.name, BYTES_ARG(all->stacks->origin), choice.name);
+    if (all)
+        *ret_status = stacks_check_origin(choice, all->stacks);
     return *ret_status == KITH_DONE && all ? all->stacks : NULL;
 }
 

@@ -24,6 +24,8 @@ struct stack_choice {
 struct stack_choice stacks_choose(const struct kith *k, struct arena *mem);
 /* True if `stack` is the chosen one, and not that of another project with the same directory name. */
 bool stacks_is_chosen(struct stack_choice choice, const struct stack_info *stack);
+/* The same as an exit status, with an error message. */
+int stacks_check_origin(struct stack_choice choice, const struct stack_info *stack);
 /* Fetches the stack `name` into k->mem; if `name` is NULL, stacks_choose() selects it. On failure, prints the error,
  * sets *ret_status and returns NULL. */
 const struct stack_info *stacks_require(struct kith *k, const char *name, int *ret_status);
@@ -41,6 +43,7 @@ int kith_deploy(struct kith *k);
 int kith_redeploy(struct kith *k);
 int kith_env_set(struct kith *k);
 int kith_env_import(struct kith *k);
+int kith_env_copy(struct kith *k);
 int kith_env_list(struct kith *k);
 int kith_env_rm(struct kith *k);
 int kith_auto_update(struct kith *k);

@@ -328,6 +328,8 @@ static bool describe_exec(struct entry_builder *d, const struct exec *request)
 
 static void describe_variables(struct entry_builder *d, const struct change_variables *request)
 {
+    if (request->from.len)
+        buf_printf(&d->detail, "copied from " BYTES_FMT ", ", BYTES_ARG(request->from));
     buf_printf(&d->detail, "%u set, %u removed:", request->set_n, request->remove_n);
     for (uint32_t i = 0;
          i < request->set_n + request->remove_n && d->detail.len < VARIABLE_NAMES_BYTES; i++) {

@@ -26,6 +26,7 @@
 #include "core/wire/gen/image.h"
 #include "core/wire/gen/push.h"
 #include "core/wire/gen/secret.h"
+#include "core/wire/gen/source.h"
 #include "core/wire/image_reference.h"
 
 #include <string.h>
@@ -793,6 +794,16 @@ static void ask_may(struct needs *n, const void *request)
 {
     if (((const struct check_permission *)request)->principal.len)
         NEED_ALL(READ, ACCESS);
+}
+
+/* A user who may deploy a stack can read its secret variables, so a copy reveals nothing more. */
+static void change_variables(struct needs *n, const void *request)
+{
+    const struct change_variables *r = request;
+
+    needs_add(n, ACCESS_PERMISSION_RUN, authority_object(OBJECT_KIND_STACK, r->stack));
+    if (r->from.len)
+        needs_add(n, ACCESS_PERMISSION_RUN, authority_object(OBJECT_KIND_STACK, r->from));
 }
 
 static void revoke_token(struct needs *n, const void *request)

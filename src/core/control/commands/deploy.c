@@ -4,6 +4,7 @@
 #include "core/control/catalog/spec_items.h"
 #include "core/control/catalog/stack_holds.h"
 #include "core/control/commands/bus_twins.h"
+#include "core/control/commands/clone_routes.h"
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/rehearsal_gate.h"
@@ -521,16 +522,19 @@ static bool prepare_deployment(const struct prepare_args *p, const struct apply 
     if (d->bundles_n != request->specs_n)
         return refuse_deploy(p, none, "a deployment needs one bundle for each service");
     if (!d->adopt && row->origin.len && !bytes_equal(row->origin, d->origin))
-        return refuse_deploy(p, none,
-                             "the stack " BYTES_FMT " was deployed from " BYTES_FMT
-                             ", and this is " BYTES_FMT
-                             ": choose another name with -p, or replace that stack with --adopt",
-                             BYTES_ARG(d->stack), BYTES_ARG(row->origin), BYTES_ARG(d->origin));
+        return refuse_deploy(
+            p, none,
+            "the stack " BYTES_FMT " was deployed from " BYTES_FMT ", and this is " BYTES_FMT
+            ": if it is the same project, add -p " BYTES_FMT " or --adopt. "
+            "Otherwise choose another name with -p",
+            BYTES_ARG(d->stack), BYTES_ARG(row->origin), BYTES_ARG(d->origin), BYTES_ARG(d->stack));
     if (d->requires_rehearsal && !d->skip_rehearsal &&
         members_feature_level(p->c->catalog.members) < FEATURE_REHEARSALS)
         return refuse_deploy(p, none,
                              "some hosts run a version without rehearsals: upgrade them first");
     row->origin = d->origin;
+    if (d->clone_of.len)
+        row->clone_of = d->clone_of;
     row->images = d->images;
     row->images_n = d->images_n;
     if (!fits_in_row(&stack_row_struct, row))
@@ -650,8 +654,13 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
     ret->request.specs = specs;
     if (held)
         return refuse_deploy(&p, (struct bytes){0}, "%s", held);
-    if (!validate_apply(&c->catalog, request, ids, err) ||
-        !spec_ownership_validate(&c->catalog, request, err) ||
+    if (!validate_apply(&c->catalog, request, ids, err))
+        return false;
+    struct apply without_routes = *request;
+
+    without_routes.specs = clone_routes_omit(&c->catalog, request, mem);
+    request = &without_routes;
+    if (!spec_ownership_validate(&c->catalog, request, err) ||
         !validate_listeners(&c->catalog, t->state, request, err) ||
         !validate_volumes(&c->catalog, request, err) || !validate_secrets(t->state, request, err) ||
         (d && !(prepare_deployment(&p, request) && prepare_source(&p, request))))

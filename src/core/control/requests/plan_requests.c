@@ -425,7 +425,7 @@ static struct plan_step plan_orphan(const struct apply *request, const struct se
 }
 
 static void send_plan(const struct context *c, struct turn *t, const struct incoming *in,
-                      const struct deploy *d, bool needs_rehearsal, struct arena *mem)
+                      const struct apply *asked, const struct deploy *d, struct arena *mem)
 {
     struct plan_step *steps =
         arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
@@ -433,11 +433,14 @@ static void send_plan(const struct context *c, struct turn *t, const struct inco
     struct deploy_plan plan = {.steps = steps,
                                .can_rehearse =
                                    members_feature_level(c->catalog.members) >= FEATURE_REHEARSALS,
-                               .needs_rehearsal = needs_rehearsal};
+                               .needs_rehearsal = rehearsal_gate_blocks(c, t, asked, mem)};
     struct buf out = {0};
 
-    for (uint32_t k = 0; k < d->request.specs_n; k++)
+    for (uint32_t k = 0; k < d->request.specs_n; k++) {
         steps[plan.steps_n++] = plan_service(c, &d->request, k, overcommits[k], mem);
+        steps[k].lacks_routes = ingress_names_count(&d->request.specs[k].mesh) <
+                                ingress_names_count(&asked->specs[k].mesh);
+    }
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
         steps[plan.steps_n++] = plan_orphan(
             &d->request,
@@ -464,7 +467,7 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
         .specs = request.specs, .specs_n = request.specs_n, .deployment = &request.deployment};
 
     if (deploy_preview(&d, c, t, in, &apply, &mem, &why))
-        send_plan(c, t, in, &d, rehearsal_gate_blocks(c, t, &apply, &mem), &mem);
+        send_plan(c, t, in, &apply, &d, &mem);
     else
         turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT "%s%s", BYTES_ARG(why.service),
                   why.service.len ? ": " : "", buf_cstr(&why.text));

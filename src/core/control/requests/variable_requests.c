@@ -163,18 +163,65 @@ static void change_variables(const struct context *c, struct turn *t, const stru
                   "this host cannot write now: check its clock, or use another host");
 }
 
+static bool has_variable(struct stack_variables all, struct bytes name)
+{
+    for (uint32_t k = 0; k < all.count; k++) {
+        if (bytes_equal(all.items[k].name, name))
+            return true;
+    }
+    return false;
+}
+
+/* Extends request->set with the variables of request->from. Returns an error message, or NULL. */
+static const char *add_copies(const struct context *c, const struct turn *t,
+                              struct change_variables *request, struct arena *mem)
+{
+    if (!stack_name_is_valid(request->stack) || !stack_name_is_valid(request->from))
+        return STACK_NAME_RULE;
+    struct stack_variables own = stack_variables_list(t->state, request->stack, mem),
+                           theirs = stack_variables_list(t->state, request->from, mem);
+    struct variable_value *set = arena_array(mem, request->set_n + theirs.count, sizeof(*set));
+    const char *why = NULL;
+
+    if (!theirs.count)
+        return arena_printf(mem, "the stack " BYTES_FMT " has no stored variables",
+                            BYTES_ARG(request->from));
+    for (uint32_t k = 0; k < request->set_n; k++)
+        set[k] = request->set[k];
+    request->set = set;
+    for (uint32_t k = 0; !why && k < theirs.count; k++) {
+        struct variable_value *copy = &set[request->set_n];
+
+        if (has_variable(own, theirs.items[k].name))
+            continue;
+        why = stack_variables_open(copy, c, t->state, request->from, theirs.items[k].name, mem);
+        if (!why && count_mentions(request, copy->name))
+            stack_variables_wipe(copy);
+        else if (!why)
+            request->set_n++;
+    }
+    return why;
+}
+
 void variable_requests_change(struct control *c, struct turn *t, const struct incoming *in)
 {
     struct change_variables request;
     struct arena mem = {0};
     struct wire_error err;
-    const char *why;
 
-    if (change_variables_decode(&request, in->payload, &mem, &err))
+    if (change_variables_decode(&request, in->payload, &mem, &err)) {
         reply_malformed(t, in, &err);
-    else if ((why = check_change(&c->context, t, &request, &mem)) != NULL)
+        arena_deinit(&mem);
+        return;
+    }
+    uint32_t given = request.set_n;
+    const char *why = request.from.len ? add_copies(&c->context, t, &request, &mem) : NULL;
+
+    if (why || (why = check_change(&c->context, t, &request, &mem)) != NULL)
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
     else
         change_variables(&c->context, t, in, &request, &mem);
+    for (uint32_t k = given; k < request.set_n; k++)
+        stack_variables_wipe(&request.set[k]);
     arena_deinit(&mem);
 }

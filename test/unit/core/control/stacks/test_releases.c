@@ -3,6 +3,7 @@
 #include "core/control/endpoints/discovery_mesh.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/wire/gen/source.h"
+#include "core/wire/ingress_names.h"
 
 #include "copy_cluster.h"
 #include "shop.h"
@@ -310,6 +311,52 @@ static void variables_of_a_partition_merge_or_conflict(void **state)
     assert_string_equal(list_variables(w, 0), "A=left B=right C=agreed ");
     shop_send(w, 0, SHOP(.web = 2));
     assert_true(world_refused(w, "too old to use them"));
+    world_free(w);
+}
+
+/* Deploys the stack `staging`, whose site asks for shop.example and, if it is not NULL, a second name. */
+static void deploy_staging(struct world *w, const char *clone_of, const char *second)
+{
+    struct service_spec spec = shop_spec(w, "web", 1, /* crashes= */ false);
+    struct ingress_name names[] = {{.host = bytes_str("shop.example")},
+                                   {.host = bytes_str(second ? second : "")}};
+    struct route_spec route = {.names = names, .names_n = second ? 2 : 1, .compress = true};
+    struct deployment deployment = {.stack = bytes_str("staging"),
+                                    .clone_of = bytes_str(clone_of),
+                                    .bundles = &(struct bundle){0},
+                                    .bundles_n = 1};
+
+    spec.stack.name = deployment.stack;
+    spec.name = bytes_str("staging-web");
+    spec.mesh = (struct mesh_spec){
+        .kind = MESH_KIND_HTTP, .port = spec.ports->name, .routes = &route, .routes_n = 1};
+    ask(w, 0, WIRE_APPLY, &(struct apply){.specs = &spec, .specs_n = 1, .deployment = &deployment});
+}
+
+static const struct mesh_spec *mesh_of(struct world *w, const char *service)
+{
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+
+    world_pass(w, SOON);
+    return &target_spec(c, catalog_find_current(c, bytes_str(service)))->mesh;
+}
+
+static void a_clone_leaves_its_routes_to_the_source(void **state)
+{
+    (void)state;
+    struct world *w = start(1, SHOP(.web = 1, .routed = true));
+
+    deploy_staging(w, "", NULL);
+    assert_true(world_refused(w, "belongs to the service shop-web"));
+    deploy_staging(w, "blog", NULL);
+    assert_true(world_refused(w, "belongs to the service shop-web"));
+    deploy_staging(w, "shop", NULL);
+    assert_int_equal(ingress_names_count(mesh_of(w, "staging-web")), 0);
+    deploy_staging(w, "", "staging.example");
+    assert_int_equal(ingress_names_count(mesh_of(w, "staging-web")), 1);
+    assert_true(
+        bytes_equal_str(ingress_names_get(mesh_of(w, "staging-web"), 0).host, "staging.example"));
+    assert_int_equal(ingress_names_count(mesh_of(w, "shop-web")), 1);
     world_free(w);
 }
 
@@ -1183,6 +1230,7 @@ int main(void)
         cmocka_unit_test(hosts_with_earlier_routes_are_named),
         cmocka_unit_test(cancel_ends_a_migration_that_hangs),
         cmocka_unit_test(variables_of_a_partition_merge_or_conflict),
+        cmocka_unit_test(a_clone_leaves_its_routes_to_the_source),
         cmocka_unit_test(the_later_of_two_deploys_in_a_partition_wins_whole),
         cmocka_unit_test(one_of_two_hosts_migrates_and_one_of_three_needs_force),
         cmocka_unit_test(what_runs_after_an_upgrade_becomes_release_1),
