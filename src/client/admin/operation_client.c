@@ -144,7 +144,8 @@ int operation_client_follow(struct operation_client *c, const struct ulid *id)
     return status;
 }
 
-int operation_client_start(struct operation_client *c, enum wire_kind kind, const void *request)
+int operation_client_start(struct operation_client *c, enum wire_kind kind, const void *request,
+                           const struct ulid *id)
 {
     int status;
     const struct operation_list *started =
@@ -158,6 +159,9 @@ int operation_client_start(struct operation_client *c, enum wire_kind kind, cons
 
     if (!operation_is_open(info->state))
         kith_progress("note: this continues the operation %s, which ran earlier",
+                      ulid_text(&info->id).s);
+    else if (!ulid_equal(&info->id, id))
+        kith_progress("note: the operation %s was already doing this, and is followed instead",
                       ulid_text(&info->id).s);
     if (!c->detach)
         return operation_client_follow(c, &info->id);

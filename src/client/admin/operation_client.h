@@ -34,8 +34,10 @@ uint32_t operation_client_timeout_ms(const struct operation_client *c);
 /* False only if the daemon is known to be too old. */
 bool operation_client_is_supported(const struct operation_client *c);
 
-/* Sends a request whose response is an `operation_list`, and follows that operation. */
-int operation_client_start(struct operation_client *c, enum wire_kind kind, const void *request);
+/* Sends a request whose response is an `operation_list`, and follows that operation. It may be an earlier one with
+ * the same task, instead of one with the request's `id`. */
+int operation_client_start(struct operation_client *c, enum wire_kind kind, const void *request,
+                           const struct ulid *id);
 int operation_client_follow(struct operation_client *c, const struct ulid *id);
 
 /* ---- in this process ---- */

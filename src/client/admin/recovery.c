@@ -35,7 +35,7 @@ int recovery_release(struct backup_client *b, struct backup_selection selection)
 int recovery_restore(struct operation_client *c, const struct start_restore *request)
 {
     if (operation_client_is_supported(c))
-        return operation_client_start(c, WIRE_START_RESTORE, request);
+        return operation_client_start(c, WIRE_START_RESTORE, request, &request->id);
     struct arena mem = {0};
     struct operation op = operation_client_draft(c, &mem);
 
@@ -66,7 +66,7 @@ static bool has_majority(struct operation *op)
 int recovery_drill(struct operation_client *c, const struct start_drill *request)
 {
     if (operation_client_is_supported(c))
-        return operation_client_start(c, WIRE_START_DRILL, request);
+        return operation_client_start(c, WIRE_START_DRILL, request, &request->id);
     struct arena mem = {0};
     struct operation op = operation_client_draft(c, &mem);
     const struct services *found =

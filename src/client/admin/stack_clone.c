@@ -12,7 +12,7 @@ int stack_clone(struct connection *conn, const struct start_clone *request, bool
             " cannot be a clone of itself: name the new stack with -p, such as -p staging",
             BYTES_ARG(request->stack));
     if (!dry_run && operation_client_is_supported(&c))
-        return operation_client_start(&c, WIRE_START_CLONE, request);
+        return operation_client_start(&c, WIRE_START_CLONE, request, &request->id);
     struct arena mem = {0};
     struct operation op = operation_client_draft(&c, &mem);
 

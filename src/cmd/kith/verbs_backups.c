@@ -220,7 +220,7 @@ static void on_signal(int number)
 static int run_stack_drill(struct kith *k, struct operation_client *c, struct ulid id)
 {
     struct start_stack_drill request = {id, parse_target(k).stack, operation_client_timeout_ms(c)};
-    int status = operation_client_start(c, WIRE_START_STACK_DRILL, &request);
+    int status = operation_client_start(c, WIRE_START_STACK_DRILL, &request, &request.id);
 
     if (status == KITH_DONE || diagnostics_is_json())
         return status;

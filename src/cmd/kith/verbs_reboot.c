@@ -43,7 +43,7 @@ static int cmd_reboot(struct kith *k)
         hosts[request.hosts_n++] = bytes_str(host);
     c.outlasts_hosts = true;
     return request.dry_run ? show_plan(k, &request)
-                           : operation_client_start(&c, WIRE_START_REBOOT, &request);
+                           : operation_client_start(&c, WIRE_START_REBOOT, &request, &request.id);
 }
 
 static int cmd_reboot_window(struct kith *k)

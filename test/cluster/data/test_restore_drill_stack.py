@@ -68,8 +68,10 @@ def a_backup_with_the_file_passes(lab):
     """The scratch container gets the sealed values, and its host checks its port. The original keeps running."""
     before = lab.instance("shop-web")["pid"]
     lab.kith("backups", "run", "shop-web")
-    output = lab.kith("restore", "--drill", "shop-web", "--timeout", "60s")
-    expect_in(output, "the drill passed", output)
+    lab.kith("restore", "--drill", "shop-web", "--timeout", "60s", "--detach")
+    repeated = lab.cluster.peers[0].kith("restore", "--drill", "shop-web", "--timeout", "60s", check=False, timeout=180)
+    expect_in("a repeat", "was already doing this", repeated.stderr)
+    expect_in(repeated.stderr, "the drill passed", repeated.stdout + repeated.stderr)
     expect("the original's process", lab.instance("shop-web")["pid"], before)
     peer = lab.cluster.peers[0]
     wait("the removal", lambda: [item["name"] for item in peer.ask("services") + peer.ask("volumes")] == ["shop-web", "shop_rows"], 60)
