@@ -215,10 +215,13 @@ void wait_print_instances(struct connection *conn, struct bytes host)
     for (uint32_t n = 0; n < all->instances_n; n++) {
         const struct instance_info *i = &all->instances[n];
 
-        if (i->pid &&
+        /* With `count: every`, the slot is the host's id. */
+        if (i->pid && !bytes_equal_str(i->slot, ulid_text(&i->node).s) &&
             (bytes_equal(i->node_name, host) || bytes_equal_str(host, ulid_text(&i->node).s)))
-            kith_progress(BYTES_FMT " still runs on " BYTES_FMT ", as %s", BYTES_ARG(i->service),
-                          BYTES_ARG(i->node_name), ulid_text(&i->id).s);
+            kith_progress(BYTES_FMT " still runs on " BYTES_FMT ", as %s: see `kith why " BYTES_FMT
+                                    "`",
+                          BYTES_ARG(i->service), BYTES_ARG(i->node_name), ulid_text(&i->id).s,
+                          BYTES_ARG(i->service));
     }
 }
 

@@ -34,7 +34,7 @@ int wait_for_batch(struct connection *conn, const struct ulid *id, kith_time dea
 int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_time deadline_us,
                         struct changed *ret);
 
-/* Prints the instances that still run on a host, which is given by name or id. */
+/* Prints the instances that still run on a host, which is given by name or id. Omits those with `count: every`. */
 void wait_print_instances(struct connection *conn, struct bytes host);
 
 #endif

@@ -383,6 +383,7 @@ kith_control_sources = files(
     'placement/ranking.c',
     'placement/descheduler.c',
     'placement/removal.c',
+    'placement/drain_obstacle.c',
     'placement/host_fit.c',
     'placement/job_runs.c',
     'placement/service_health.c',

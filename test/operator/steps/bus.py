@@ -69,7 +69,16 @@ def discard_dead_letter(world: World) -> None:
     demand(world, "no-effect", "discarded letters", persists(lambda: count_is_not(0)))
 
 
-@step("lifecycle", ("calm", "reboot", "power-off"), quiet=True)
+def drain_beside_server(world: World) -> None:
+    """The drain completes, whether or not the host's server of the bus can move."""
+    server = world.choose_server("other")
+    world.drained.add(server.name)
+    world.kith("drain", server.name, "--wait")
+    world.kith("undrain", server.name, "--wait", "converged")
+    world.drained.discard(server.name)
+
+
+@step("lifecycle", ("calm", "reboot", "power-off", "drain"), quiet=True)
 def bus_jobs(world: World, fault: str) -> None:
     """The bus is turned on and removed again. Every job that was accepted gets its result, also if a server fails meanwhile."""
     require(not world.upgrades and not world.project.postgres and not world.drained and (world.directory / PROGRAM).exists())
@@ -85,7 +94,9 @@ def bus_jobs(world: World, fault: str) -> None:
     accepted = send(world, [("/queue/later", n + 1) for n in range(JOBS)])
     ids = [job["id"] for job in accepted if isinstance(job, dict)]
     demand(world, "no-effect", "queue", f"it returns {accepted}" * (len(ids) != JOBS))
-    if fault != "calm":
+    if fault == "drain":
+        drain_beside_server(world)
+    elif fault != "calm":
         (reboot if fault == "reboot" else power_off)(world, "other")
         repair(world)
 

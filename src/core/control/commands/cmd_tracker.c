@@ -9,6 +9,7 @@
 #include "core/control/common/context.h"
 #include "core/control/placement/assessment.h"
 #include "core/control/placement/coordinator.h"
+#include "core/control/placement/drain_obstacle.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/progress.h"
 #include "core/control/stacks/release_rows.h"
@@ -107,7 +108,7 @@ static bool is_drain_done(const struct context *c, const struct state *state,
             return false;
         INSTANCES_FOREACH (i, service_instances(s)) {
             if (!service_is_per_host(s) && ulid_equal(instance_node(i), &host->id) &&
-                instance_is_running(&c->catalog, i))
+                instance_is_running(&c->catalog, i) && !drain_obstacle_is_harmless(c, s, &host->id))
                 return false;
         }
     }
@@ -142,7 +143,9 @@ static bool is_done(const struct context *c, const struct state *state,
         const struct ulid *id = &cmd->services[k];
         bool moves = cmd->kind == COMMAND_KIND_MOVE || cmd->kind == COMMAND_KIND_DRAIN;
 
-        if (cmd->kind == COMMAND_KIND_DRAIN && has_nothing_to_drain(&c->catalog, id))
+        if (cmd->kind == COMMAND_KIND_DRAIN &&
+            (has_nothing_to_drain(&c->catalog, id) ||
+             drain_obstacle_is_harmless(c, catalog_get(&c->catalog, id), /* node= */ NULL)))
             continue;
         if (!is_in_desired_state(c, id) && !(moves && serves_previous_version(&c->catalog, id)))
             return false;

@@ -6,6 +6,7 @@
 #include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
 #include "core/control/host/slot_handover.h"
+#include "core/control/placement/drain_obstacle.h"
 #include "core/control/placement/slot_data.h"
 #include "core/state/cordon_rows.h"
 #include "core/wire/gen/heal.h"
@@ -291,21 +292,28 @@ void move_command_execute(struct cmd_txn *cmd, const struct change *request)
 
 /* ---- draining a host ---- */
 
-/* Counts the movable slots on the host, and adds their services to the command. Slots of SLOT_NODE_LEN belong to
- * services that run on every host, and never move. */
+/* Counts the slots that can leave the host, and adds the services of all that should to the command. Slots of
+ * SLOT_NODE_LEN belong to services that run on every host, and never move. */
 static uint32_t count_slots(struct cmd_txn *cmd, const struct ulid *node)
 {
+    const struct context *c = &cmd->control->context;
+    struct ranking ranking = {.mem = &cmd->mem};
     struct service *s;
     struct placement *p;
     uint32_t count = 0;
 
-    SERVICES_FOREACH(s, &cmd->control->context.catalog)
+    SERVICES_FOREACH(s, &c->catalog)
     {
-        uint32_t before = count;
+        bool is_affected = false;
 
         TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
-        count += ulid_equal(&p->row.node, node) && p->slot.len != SLOT_NODE_LEN;
-        if (count > before && cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
+        {
+            if (!ulid_equal(&p->row.node, node) || p->slot.len == SLOT_NODE_LEN)
+                continue;
+            is_affected = true;
+            count += !drain_obstacle_find(c, s, p, &ranking);
+        }
+        if (is_affected && cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
             cmd_txn_add_service(cmd, &s->id);
     }
     return count;
@@ -322,6 +330,37 @@ static bool has_data_on(const struct catalog *c, const struct service *s, const 
             return true;
     }
     return false;
+}
+
+static void report_obstacles(struct cmd_txn *cmd, const struct ulid *node)
+{
+    const struct context *c = &cmd->control->context;
+    struct ranking ranking = {.mem = &cmd->mem};
+    const struct service *s;
+    struct placement *p;
+
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        const char *why = NULL;
+
+        TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+        {
+            if (!why && ulid_equal(&p->row.node, node))
+                why = drain_obstacle_find(c, s, p, &ranking);
+        }
+        if (!why || service_data_find_pinning_path(startable_spec(&c->catalog, s)).len)
+            continue;
+        if (drain_obstacle_is_harmless(c, s, node))
+            buf_printf(
+                &cmd->text,
+                "; warning: a server of " BYTES_FMT
+                " stays, because no other host can take it: the bus works without it while its other servers run",
+                BYTES_ARG(s->row.name));
+        else
+            buf_printf(&cmd->text,
+                       "; warning: the drain cannot finish until " BYTES_FMT " can move: %s",
+                       BYTES_ARG(s->row.name), why);
+    }
 }
 
 static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct bytes name)
@@ -401,6 +440,8 @@ void move_command_drain(struct cmd_txn *cmd, const struct change *request, bool 
         report_drain(cmd, &node, name);
     else
         buf_printf(&cmd->text, BYTES_FMT " is schedulable again", BYTES_ARG(name));
+    if (on)
+        report_obstacles(cmd, &node);
     relocation_set_drain(cmd, &node, on);
     cmd_txn_accept(cmd);
 }

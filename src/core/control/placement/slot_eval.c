@@ -150,7 +150,8 @@ static bool is_instance_lost(struct scheduler *sched, const struct catalog *c, s
     case REACH_PENDING:
         return false;
     case REACH_ACCEPTED:
-        eval->why = "it responds, and only its host's daemon is down";
+        /* The placement keeps this reason after the daemon is back. */
+        eval->why = "it kept responding while its host's daemon was down";
         if (i && i->state == INSTANCE_STATE_RUNNING && !host->restarting &&
             !placement_is_responding(c, eval->previous))
             eval->action = SLOT_ACTION_MARK_RESPONDING;
@@ -440,5 +441,6 @@ void slot_evaluate(struct scheduler *sched, const struct catalog *c, struct turn
     } else if (eval->previous && placement_is_responding(c, eval->previous) &&
                catalog_placed_instance(c, eval->previous)) {
         eval->action = SLOT_ACTION_MARK_SILENT;
+        eval->why = "it was bound to its host when that stopped responding";
     }
 }

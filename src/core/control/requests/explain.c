@@ -10,6 +10,7 @@
 #include "core/control/placement/assessment.h"
 #include "core/control/placement/colocation.h"
 #include "core/control/placement/descheduler.h"
+#include "core/control/placement/drain_obstacle.h"
 #include "core/control/placement/host_fit.h"
 #include "core/control/placement/preempt.h"
 #include "core/control/placement/scheduler.h"
@@ -525,6 +526,24 @@ static void add_rule_violation(struct text_reply *l, const struct catalog *c,
     buf_deinit(&why);
 }
 
+static void add_drain(struct text_reply *l, const struct context *c, const struct service *s,
+                      const struct placement *p, struct ranking *ranking)
+{
+    if (!drains_has(&c->drains, &p->row.node) || p->slot.len == SLOT_NODE_LEN || s->is_job ||
+        !service_wants_slot(&c->catalog, s, &p->slot))
+        return;
+    struct bytes path = service_data_find_pinning_path(startable_spec(&c->catalog, s));
+    const char *why = path.len ? arena_printf(&l->mem, "it writes to " BYTES_FMT, BYTES_ARG(path))
+                      : p->row.moved_back ? "it could not run on the other host"
+                                          : drain_obstacle_find(c, s, p, ranking);
+
+    if (why)
+        text_reply_add(l, "  its host is drained, but it stays: %s; the drain %s for it", why,
+                       drain_obstacle_is_harmless(c, s, &p->row.node) ? "does not wait" : "waits");
+    else
+        text_reply_add(l, "  its host is drained");
+}
+
 /* Warns if a host of the service has more memory reserved than it can allocate. An update can cause this, since it
  * keeps an instance on its host without checking the capacity. */
 static void add_overcommit_warning(struct text_reply *l, const struct catalog *c,
@@ -623,6 +642,7 @@ static void add_service(struct text_reply *l, const struct scheduler *scheduler,
             continue;
         add_placement(l, c, p);
         add_rule_violation(l, &c->catalog, s, p, &ranking);
+        add_drain(l, c, s, p, &ranking);
         add_waiting_update(l, &c->catalog, i);
         if (i)
             text_reply_add(l, "  %s is %s: %s", ulid_text(instance_id(i)).s,

@@ -1,4 +1,7 @@
+#include "core/control/services/bus.h"
 #include "world.h"
+
+#include <string.h>
 
 #include "test.h"
 
@@ -139,12 +142,130 @@ static void test_a_drain_lasts_until_the_run_of_a_job_is_over(void **state)
     world_free(w);
 }
 
+static bool reply_has(const struct world *w, const char *text)
+{
+    return memmem(w->reply.data, w->reply.len, text, strlen(text)) != NULL;
+}
+
+static bool why_has(struct world *w, const char *service, const char *text)
+{
+    (void)world_question(w, 0, WIRE_GET_WHY, &(struct get_why){.target = bytes_str(service)});
+    return reply_has(w, text);
+}
+
+/* Instances with data, each on a host of its own. */
+static struct world *with_servers(unsigned hosts, const char *name, uint32_t count)
+{
+    struct world *w = world_new(hosts);
+    struct service_spec spec = world_spec(name, count, NULL);
+
+    spec.data = DATA_KIND_PERSISTENT;
+    spec.distinct_hosts = true;
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_healthy(w, 0, name) == count, 10 * KITH_SEC);
+    world_pass(w, 10 * KITH_SEC);
+    return w;
+}
+
+static void drain(struct world *w, unsigned host)
+{
+    ask(w, (struct change){.id = {.b = {1, (uint8_t)host}}, .kind = COMMAND_KIND_DRAIN}, host);
+}
+
+static bool has_drained(struct world *w, unsigned host)
+{
+    struct bytes why;
+
+    return cmd_tracker_outcome(&w->nodes[0].control->context, w->nodes[0].state,
+                               &(struct ulid){.b = {1, (uint8_t)host}}, &why) == COMMAND_STATE_DONE;
+}
+
+static void test_a_drain_leaves_one_of_three_bus_servers(void **state)
+{
+    (void)state;
+    struct world *w = with_servers(3, BUS_SERVICE, 3);
+
+    drain(w, 1);
+    assert_true(reply_has(w, "0 slots move") && reply_has(w, "a server of kith-nats stays"));
+    world_until(w, has_drained(w, 1), 5 * KITH_SEC);
+    assert_true(why_has(w, BUS_SERVICE, "can have only one; the drain does not wait"));
+    drain(w, 2); /* The bus would not survive both. */
+    assert_true(reply_has(w, "cannot finish until kith-nats can move"));
+    world_pass(w, KITH_MIN);
+    assert_false(has_drained(w, 2));
+    assert_int_equal(world_healthy(w, 0, BUS_SERVICE), 3);
+    world_free(w);
+}
+
+static void test_a_drain_waits_for_a_bus_server_that_the_majority_needs(void **state)
+{
+    (void)state;
+    struct world *w = with_servers(3, BUS_SERVICE, 3);
+
+    world_power_off(w, 2);
+    world_pass(w, KITH_MIN);
+    drain(w, 1);
+    world_pass(w, KITH_MIN);
+    assert_false(has_drained(w, 1));
+    world_restart(w, 2);
+    world_until(w, has_drained(w, 1), KITH_MIN);
+    world_free(w);
+}
+
+static void test_a_drain_waits_for_a_bus_server_that_can_move(void **state)
+{
+    (void)state;
+    for (uint32_t servers = 1; servers <= 3; servers += 2) {
+        struct world *w = with_servers(4, BUS_SERVICE, servers);
+        unsigned host = world_host_of(w, BUS_SERVICE);
+
+        drain(w, host);
+        assert_false(reply_has(w, "warning"));
+        world_until(w, has_drained(w, host), KITH_MIN);
+        assert_int_equal(world_running_on(w, host, BUS_SERVICE), 0);
+        world_free(w);
+    }
+}
+
+static void test_a_drain_says_what_has_nowhere_to_go(void **state)
+{
+    (void)state;
+    struct world *w = with_servers(3, "app", 3);
+
+    drain(w, 1);
+    assert_true(reply_has(w, "cannot finish until app can move: each other host"));
+    world_pass(w, KITH_MIN);
+    assert_false(has_drained(w, 1));
+    assert_true(why_has(w, "app", "its host is drained, but it stays: each other host"));
+    world_free(w);
+}
+
+static void test_why_does_not_call_a_returned_daemon_down(void **state)
+{
+    (void)state;
+    struct world *w = with_servers(3, "app", 3);
+
+    world_crash(w, 1);
+    world_dead(w, 1, 0);
+    world_pass(w, KITH_MIN);
+    world_restart(w, 1);
+    world_pass(w, KITH_MIN);
+    assert_true(why_has(w, "app", "daemon was down"));
+    assert_false(reply_has(w, "is down"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_slot_moves_to_the_target_host),
         cmocka_unit_test(test_random_moves_leave_one_instance),
         cmocka_unit_test(test_one_instance_remains_when_no_host_is_eligible),
+        cmocka_unit_test(test_a_drain_leaves_one_of_three_bus_servers),
+        cmocka_unit_test(test_a_drain_waits_for_a_bus_server_that_the_majority_needs),
+        cmocka_unit_test(test_a_drain_waits_for_a_bus_server_that_can_move),
+        cmocka_unit_test(test_a_drain_says_what_has_nowhere_to_go),
+        cmocka_unit_test(test_why_does_not_call_a_returned_daemon_down),
         cmocka_unit_test(test_a_drain_lasts_until_the_run_of_a_job_is_over),
     };
 
