@@ -1,5 +1,6 @@
 #include "formats/spec/keys/function_keys.h"
 
+#include "core/wire/config_rules.h"
 #include "core/wire/handlers.h"
 #include "core/wire/ingress_names.h"
 #include "formats/spec/yaml_json.h"
@@ -231,6 +232,35 @@ void queues_read(struct schema_context *c, const struct schema_key *key,
     }
 }
 
+static struct spec_at locate_problem(const struct yaml_node *item, const struct handler_spec *h)
+{
+    const struct yaml_node *topics = yaml_get(item, "topics");
+
+    if (!config_rules_is_path(h->path))
+        return yaml_locate(item, "path");
+    for (const struct yaml_node *t = topics ? topics->items : NULL; t; t = t->next) {
+        if (!handler_is_name(HANDLER_KIND_FUNCTION, t->text))
+            return t->at;
+    }
+    return item->key_at;
+}
+
+/* The check of the whole specification would find the same, but knows no positions. */
+static void check_handler(struct schema_context *c, const struct service_spec *spec,
+                          const struct handler_spec *h, const struct yaml_node *declarations)
+{
+    const struct yaml_node *item =
+        declarations ? yaml_get(declarations, arena_str(c->mem, h->name)) : NULL;
+    struct service_spec alone = *spec;
+    struct buf why = {0};
+
+    alone.handlers = h;
+    alone.handlers_n = 1;
+    if (item && !handlers_check(&alone, &why))
+        spec_error(c->errors, locate_problem(item, h), "%s", buf_cstr(&why));
+    buf_deinit(&why);
+}
+
 /* The default is the port of the mesh, or the only one. */
 static void resolve_ports(struct schema_context *c, struct service_spec *spec,
                           const struct yaml_node *document)
@@ -257,6 +287,8 @@ static void resolve_ports(struct schema_context *c, struct service_spec *spec,
             spec_error(c->errors, yaml_locate(document, key),
                        "%s." BYTES_FMT ": the service has %s; write port: 8000", key,
                        BYTES_ARG(h->name), spec->ports_n ? "several ports" : "no port");
+        if (!c->errors->count)
+            check_handler(c, spec, h, yaml_get(document, key));
     }
     spec->handlers = spec->handlers_n ? all : NULL;
 }

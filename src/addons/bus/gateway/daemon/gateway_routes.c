@@ -35,6 +35,12 @@ static enum gateway_error read_call(struct call_request *ret, struct http_exchan
         return gateway_fail(why, GATEWAY_BAD_REQUEST,
                             BUS_TIMEOUT " must be a number of milliseconds from 1 to %d",
                             BUS_TIMEOUT_MAX_MS);
+    if (gateway_http_header(x, "Kith-After").len)
+        return gateway_fail(why, GATEWAY_BAD_REQUEST, "Kith-After delays only jobs: use a queue");
+    if (gateway_http_header(x, "Idempotency-Key").len && !job_routes_is_async(x))
+        return gateway_fail(
+            why, GATEWAY_BAD_REQUEST,
+            "Idempotency-Key needs a stored result: add `Prefer: respond-async`, or use a queue");
     *ret = (struct call_request){.caller = x->caller,
                                  .name = name,
                                  .type = gateway_http_header(x, BUS_CONTENT_TYPE),

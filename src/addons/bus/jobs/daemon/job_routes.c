@@ -240,8 +240,6 @@ enum gateway_error job_routes_store_call(struct gateway *g, struct http_exchange
     struct acceptance *a;
     enum gateway_error error = read_request(&a, x, why);
 
-    if (!error && a->common.delay_ms)
-        error = gateway_fail(why, GATEWAY_BAD_REQUEST, "Kith-After delays only jobs: use a queue");
     if (!error)
         error = call_run_check(g, call, is_workflow, &(bool){false}, why);
     if (error)

@@ -4,6 +4,7 @@
 #include "addons/bus/rpc/daemon/bus_function_file.h"
 #include "addons/bus/rpc/daemon/bus_reply.h"
 #include "core/control/services/bus.h" /* BUS_ALIVE */
+#include "core/wire/handlers.h"
 #include "lib/jsonschema/json_exact.h"
 
 #include <stdio.h>
@@ -219,6 +220,8 @@ json_t *caller_parse(const char *text, size_t len)
     return ret;
 }
 
+#define SUGGESTIONS_MAX 3
+
 enum { WORKER_LOST = NATS_LOST + 1, NO_SERVER };
 
 /* Returns 0 with the response in *f, NATS_TIMEOUT, NATS_LOST, WORKER_LOST, or NO_SERVER, which is already reported. */
@@ -267,6 +270,23 @@ static int report_failure(struct bytes function, struct buf *why)
     return status;
 }
 
+/* A container names the functions of its stack without the stack, and a user may try the same. */
+static void suggest_full_name(struct buf *why, const struct function_book *book, struct bytes name)
+{
+    unsigned found = 0;
+
+    for (size_t i = 0; i < book->count && found < SUGGESTIONS_MAX; i++) {
+        struct bytes full = book->all[i]->spec.name;
+        const uint8_t *separator = memchr(full.data, HANDLER_SEPARATOR, full.len);
+        size_t at = separator ? (size_t)(separator - full.data) + 1 : 0;
+
+        if (at && bytes_equal(bytes_of(full.data + at, full.len - at), name) &&
+            function_book_find(book, full) == book->all[i])
+            buf_printf(why, "%s" BYTES_FMT, found++ ? " or " : "; did you mean ", BYTES_ARG(full));
+    }
+    buf_str(why, found ? "?" : "");
+}
+
 static int call_checked(struct caller *c, struct call_route *route, struct bytes payload,
                         struct bytes *ret)
 {
@@ -284,6 +304,8 @@ static int call_checked(struct caller *c, struct call_route *route, struct bytes
         buf_printf(&why, "the message bus: %s; the call may have completed", nats_why(c->bus.nats));
     else if (!caller_is_refused(route, &f, &why))
         *ret = f.payload;
+    else if (!route->function && nats_frame_status(&f))
+        suggest_full_name(&why, &c->book, route->target.name);
     return report_failure(route->target.name, &why);
 }
 
