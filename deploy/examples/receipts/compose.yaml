@@ -3,12 +3,14 @@ services:
     image: node:22-slim
     command: [node, /app/web.js]
     init: true
+    restart: unless-stopped
     volumes: ["./web.js:/app/web.js:ro"]
     ports: ["8080:8000"]
   worker:
     image: python:3.13-slim
     command: [python3, /app/worker.py]
     init: true
+    restart: unless-stopped
     volumes: ["./worker.py:/app/worker.py:ro"]
     expose: [8000]
     x-kith:
