@@ -34,8 +34,8 @@ static bool has_name(const json_t *rows, const char *name)
 /* The argument `ls` lists too, unless a queue or stream has that name. */
 static int list_streams(struct kith *k, struct bus_link *b, bool queues)
 {
-    static const char *const queue_fields[] = {"name",  "subjects", "waiting",
-                                               "taken", "dead",     NULL};
+    static const char *const queue_fields[] = {"name", "subjects", "waiting", "taken",
+                                               "dead", "delayed",  NULL};
     static const char *const stream_fields[] = {"name", "subjects", "messages", "bytes", NULL};
     json_t *rows;
     int status = bus_stream_describe_all(b, queues, &rows);

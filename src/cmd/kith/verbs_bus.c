@@ -57,7 +57,7 @@ static const struct verb verbs[] = {
     {"queue serve", "", 0, 0, 0, "run the service kith-bus", NULL, NULL, kith_bus},
     {"queue", "[NAME]", 0, 1, 0, "list the queues of the message bus, or show one",
      "WAITING messages are pending. TAKEN ones are delivered but not acknowledged. DEAD ones have used up\n"
-     "their deliveries.\n",
+     "their deliveries. DELAYED ones are not due yet.\n",
      "kith bus queue orders", kith_bus},
     {"stream new", "NAME [SUBJECT...]", 1, 16, F(LIMIT) | F(SIZE) | F(AGE),
      "create a stream, which retains messages for all readers",

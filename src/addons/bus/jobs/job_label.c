@@ -78,7 +78,7 @@ void job_label_read(struct job_label *ret, const struct nats_message *m,
         place = place * 31 + m->subject.data[i];
     ret->owner = bytes_of(m->subject.data,
                           separator ? (size_t)(separator - m->subject.data) : m->subject.len);
-    ret->id = result_id_make(ret->owner, d->at_ms, place);
+    ret->id = result_id_make(ret->owner, d->at_ms, place, (struct job_origin){0});
 }
 
 void job_label_write_call(struct buf *headers, const struct stored_call *c)

@@ -120,6 +120,7 @@ json_t *queue_stream_declared_settings(const json_t *info)
 struct queue_state queue_stream_read_state(const json_t *info)
 {
     struct queue_state ret = {.jobs = (uint64_t)int_in(info, "state", "messages"),
+                              .first_seq = (uint64_t)int_in(info, "state", "first_seq"),
                               .last_seq = (uint64_t)int_in(info, "state", "last_seq")};
 
     /* An unknown time counts as long ago. */

@@ -32,7 +32,7 @@ bool queue_stream_is_own(const json_t *info);
 json_t *queue_stream_declared_settings(const json_t *info);
 
 struct queue_state {
-    uint64_t jobs, last_seq;
+    uint64_t jobs, first_seq, last_seq;
     int64_t oldest_ms; /* when its first message was stored, since 1970; 0 if it is empty */
 };
 struct queue_state queue_stream_read_state(const json_t *info);
@@ -44,7 +44,7 @@ int64_t queue_stream_results_kept_since_ms(const json_t *info, int64_t now_ms);
 bool queue_stream_results_are_obsolete(const char *name, uint64_t results, kith_time quiet_us);
 
 /* Whether to delete a queue that no service has declared for `undeclared_us`, and that got no job meanwhile. A queue
- * with jobs is kept, unless it is of a scratch stack. */
+ * with jobs, which may be delayed or dead, is kept, unless it is of a scratch stack. */
 bool queue_stream_is_obsolete(const char *name, uint64_t jobs, kith_time undeclared_us);
 
 #endif

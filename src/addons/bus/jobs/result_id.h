@@ -5,13 +5,22 @@
  *
  * Nothing is stored for work that is pending, which would take one more replicated write for each job. The id itself
  * tells a pending result from an unknown or expired one. It is a ULID whose time is when the work is due, and whose
- * last 32 bits are a checksum of the rest and of its owner. That checksum is no access control: results are stored by
- * owner, so a forged id finds nothing.
+ * last 32 bits are its origin and a checksum of the rest and of its owner. That checksum is no access control: results
+ * are stored by owner, so a forged id finds nothing.
  */
 #include "lib/base/ulid.h"
 
-/* `random` supplies 48 bits. */
-struct ulid result_id_make(struct bytes owner, int64_t due_ms, uint64_t random);
+struct job_origin { /* where the work waits */
+    uint16_t queue; /* result_id_hash_queue(); 0: unknown */
+    bool is_delayed;
+};
+
+uint16_t result_id_hash_queue(const char *name); /* 15 bits, and never 0 */
+
+/* `random` supplies 48 bits. Without an origin, the checksum takes its bits too. */
+struct ulid result_id_make(struct bytes owner, int64_t due_ms, uint64_t random,
+                           struct job_origin origin);
+struct job_origin result_id_origin(const struct ulid *id, struct bytes owner);
 
 enum result_absence { RESULT_UNKNOWN, RESULT_PENDING, RESULT_EXPIRED };
 

@@ -1,4 +1,5 @@
 /* Dead letters: their streams and helper service, and requeueing or discarding by users. bus_move.c moves them. */
+#include "addons/bus/jobs/daemon/result_reopen.h"
 #include "addons/bus/queues/bus_streams.h"
 #include "addons/bus/queues/bus_sweep.h"
 #include "addons/bus/rules/daemon/bus_rule.h"
@@ -203,16 +204,9 @@ int bus_serve(struct connection *conn)
 
 uint64_t bus_dead_count_of(struct bus_link *b, const char *filter)
 {
-    struct bus_refusal refusal;
-    const char *subject;
-    const json_t *count;
     uint64_t ret = 0;
-    json_t *info = bus_api_try(b, "STREAM.INFO." BUS_DEAD,
-                               json_pack("{s:s}", "subjects_filter", filter), &refusal);
-    json_t *subjects = json_object_get(json_object_get(info, "state"), "subjects");
 
-    json_object_foreach(subjects, subject, count) ret += (uint64_t)json_integer_value(count);
-    json_decref(info);
+    (void)bus_stream_add_count(b, BUS_DEAD, filter, &ret);
     return ret;
 }
 
@@ -236,6 +230,7 @@ struct retry {
     struct arena mem;
     struct bus_outgoing letters[BUS_BATCH_MAX];
     struct nats_message removals[BUS_BATCH_MAX];
+    struct reopened_results results;
     uint64_t seq; /* The next sequence number to read. */
 };
 
@@ -284,11 +279,19 @@ static int read_dead_letters(struct bus_link *b, struct retry *retry, const char
 /* Republishes the messages first, and then deletes the dead letters that were stored, even if others failed. */
 static int requeue_batch(struct bus_link *b, struct retry *retry, size_t n, uint64_t *done)
 {
-    int status = bus_store(b, retry->letters, n);
+    int status = result_reopen_all(&retry->results, b, retry->letters, n, &retry->mem);
+    uint64_t stored_mask = 0;
     size_t kept = 0;
 
+    if (status == KITH_DONE) {
+        bus_reset_deadline(b);
+        status = bus_store(b, retry->letters, n);
+        stored_mask = b->stored_mask;
+    }
+    if (status)
+        result_reopen_undo(&retry->results, b, stored_mask, &retry->mem);
     for (size_t i = 0; i < n; i++) {
-        if (b->stored_mask >> i & 1)
+        if (stored_mask >> i & 1)
             retry->removals[kept++] = retry->removals[i];
     }
     *done += kept;

@@ -75,6 +75,34 @@ int bus_check_name(const char *name)
 
 /* ---- one stream ---- */
 
+json_t *bus_stream_count_by_subject(struct bus_link *b, const char *stream, const char *filter)
+{
+    char what[160];
+    struct bus_refusal refusal;
+
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", stream);
+    json_t *info = bus_api_try(b, what, json_pack("{s:s}", "subjects_filter", filter), &refusal);
+    json_t *ret = ref_field(json_object_get(info, "state"), "subjects");
+
+    if (!ret && (info || refusal.code == 404))
+        ret = json_object();
+    json_decref(info);
+    return ret;
+}
+
+bool bus_stream_add_count(struct bus_link *b, const char *stream, const char *filter,
+                          uint64_t *count)
+{
+    json_t *subjects = bus_stream_count_by_subject(b, stream, filter);
+    bool is_known = subjects != NULL;
+    const char *subject;
+    const json_t *n;
+
+    json_object_foreach(subjects, subject, n) *count += (uint64_t)json_integer_value(n);
+    json_decref(subjects);
+    return is_known;
+}
+
 /* Returns JSON null for "no limit", which the servers express as 0 or -1. */
 static json_t *limit_to_json(const json_t *config, const char *name, json_int_t unit)
 {
@@ -177,6 +205,24 @@ static bool is_unattended(struct bus_link *b, const char *queue)
     return true;
 }
 
+static void describe_delayed(struct bus_link *b, json_t *queue)
+{
+    const json_t *subject;
+    uint64_t count = 0;
+    size_t i;
+    bool is_known = bus_is_allowed(b, ACCESS_PERMISSION_SEE,
+                                   authority_object(OBJECT_KIND_STREAM, bytes_str(BUS_LATER)));
+
+    json_array_foreach(json_object_get(queue, "subjects"), i, subject)
+    {
+        const char *filter = arena_printf(b->conn->mem, "later.%s", json_string_value(subject));
+
+        is_known = is_known && bus_stream_add_count(b, BUS_LATER, filter, &count);
+    }
+    if (is_known)
+        json_object_set_new(queue, "delayed", json_integer((json_int_t)count));
+}
+
 static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info, const char *name)
 {
     bool ranked = bus_has_priorities(info);
@@ -198,6 +244,8 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
         bus_is_allowed(b, ACCESS_PERMISSION_SEE,
                        authority_object(OBJECT_KIND_STREAM, bytes_str(BUS_DEAD))))
         json_object_set_new(queue, "dead", json_integer((json_int_t)bus_dead_count(b, name)));
+    if (status == KITH_DONE)
+        describe_delayed(b, queue);
     return status;
 }
 
@@ -273,6 +321,19 @@ int bus_stream_describe_all(struct bus_link *b, bool queues, json_t **ret)
 
 /* ---- remove ---- */
 
+/* Otherwise they would turn up in the next queue of that name. */
+static int erase_dead_and_delayed(struct bus_link *b, const char *queue)
+{
+    int status = bus_stored_erase(b, BUS_DEAD, arena_printf(b->conn->mem, "dead.%s.>", queue),
+                                  UINT64_MAX, /* ret_count= */ NULL);
+
+    if (status == KITH_DONE)
+        status = bus_stored_erase(b, BUS_LATER, arena_printf(b->conn->mem, "later.%s", queue),
+                                  UINT64_MAX, /* ret_count= */ NULL);
+    bus_reset_deadline(b);
+    return status;
+}
+
 int bus_stream_remove(struct bus_link *b, const char *name, bool queue)
 {
     const char *kind = queue ? "queue" : "stream", *other = queue ? "stream" : "queue";
@@ -288,6 +349,8 @@ int bus_stream_remove(struct bus_link *b, const char *name, bool queue)
     else if (info)
         status =
             bus_audit_change(b, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM, name);
+    if (status == KITH_DONE && queue && queue_stream_is_own(info))
+        status = erase_dead_and_delayed(b, name);
     json_decref(info);
     snprintf(what, sizeof(what), "STREAM.DELETE.%s", name);
     json_t *gone = info && status == KITH_DONE ? bus_api_try(b, what, NULL, &refusal) : NULL;

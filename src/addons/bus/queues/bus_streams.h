@@ -23,7 +23,14 @@ int bus_check_overlap(struct bus_link *b, const json_t *subjects);
 int bus_queue_set_workers(struct bus_link *b, const char *name, int64_t tries, json_t *timeouts,
                           bool prioritized);
 
-/* Fails if `queue` does not match the stream's kind. */
+/* Returns a new object with the number of the stream's messages for each subject that matches `filter`, or NULL if
+ * that is unknown. A missing stream has none. */
+json_t *bus_stream_count_by_subject(struct bus_link *b, const char *stream, const char *filter);
+/* Adds their sum to *count. Returns false if it is unknown. */
+bool bus_stream_add_count(struct bus_link *b, const char *stream, const char *filter,
+                          uint64_t *count);
+
+/* Fails if `queue` does not match the stream's kind. A stack's queue also loses its delayed jobs and dead letters. */
 int bus_stream_remove(struct bus_link *b, const char *name, bool queue);
 
 /* Requeues the dead letters of a queue. *ret_count is the number requeued, also after a failure. */

@@ -110,7 +110,8 @@ static struct nats *open_server(const char *host, const json_t *varz, kith_time 
 struct jetstream_queries {
     struct bus_metrics *metrics;
     struct bus_workers workers[BUS_METRICS_WORKERS];
-    size_t workers_n; /* The request after these is about dead letters. */
+    size_t workers_n;
+    bool counts_dead; /* The next request does that. Any other counts the delayed messages. */
 };
 
 static void on_reply(void *arg, size_t i, const struct nats_frame *response)
@@ -121,27 +122,34 @@ static void on_reply(void *arg, size_t i, const struct nats_frame *response)
 
     if (i < q->workers_n)
         bus_metrics_set_inflight(&q->workers[i], info);
-    else
+    else if (i == q->workers_n && q->counts_dead)
         bus_metrics_count_dead(q->metrics, info);
+    else
+        bus_metrics_count_delayed(q->metrics, info);
     json_decref(info);
 }
 
 /* Queries the values that the monitoring pages lack. Makes no connection while queues are empty and the dead letters
- * are unchanged. */
+ * and delayed messages are unchanged. */
 static void query_jetstream(struct bus_metrics *metrics, const char *host, json_t *jsz,
                             const json_t *varz, struct arena *mem)
 {
     struct jetstream_queries q = {.metrics = metrics};
-    struct nats_message requests[BUS_METRICS_WORKERS + 1];
+    struct nats_message requests[BUS_METRICS_WORKERS + 2];
     kith_time until_us = clock_now_us() + REQUEST_MS * KITH_MS;
     size_t count = q.workers_n = bus_metrics_list_remote(q.workers, jsz, varz, mem);
 
     for (size_t i = 0; i < count; i++)
         requests[i] = (struct nats_message){.subject = bytes_str(q.workers[i].subject)};
-    if (bus_metrics_need_dead_count(metrics, jsz))
+    q.counts_dead = bus_metrics_need_dead_count(metrics, jsz);
+    if (q.counts_dead)
         requests[count++] =
             (struct nats_message){.subject = bytes_str("$JS.API.STREAM.INFO." BUS_DEAD),
                                   .payload = bytes_str("{\"subjects_filter\": \">\"}")};
+    if (bus_metrics_need_delayed_count(metrics, jsz))
+        requests[count++] =
+            (struct nats_message){.subject = bytes_str("$JS.API.STREAM.INFO." BUS_LATER),
+                                  .payload = bytes_str("{\"subjects_filter\": \"later.*\"}")};
     struct nats *n = count ? open_server(host, varz, until_us) : NULL;
 
     if (n) /* A missing response leaves a gap. */

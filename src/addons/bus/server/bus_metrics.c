@@ -32,6 +32,7 @@ void bus_metrics_deinit(struct bus_metrics *m)
 {
     json_decref(m->last_seqs);
     json_decref(m->dead);
+    json_decref(m->delayed);
     *m = (struct bus_metrics){0};
 }
 
@@ -72,7 +73,7 @@ static const json_t *details_of(const json_t *jsz)
     return NULL;
 }
 
-bool bus_metrics_has_stream(const json_t *jsz, const char *name)
+static const json_t *find_stream(const json_t *jsz, const char *name)
 {
     const json_t *detail;
     size_t i;
@@ -82,9 +83,14 @@ bool bus_metrics_has_stream(const json_t *jsz, const char *name)
         const char *found = json_string_value(json_object_get(detail, "name"));
 
         if (found && strcmp(found, name) == 0)
-            return true;
+            return detail;
     }
-    return false;
+    return NULL;
+}
+
+bool bus_metrics_has_stream(const json_t *jsz, const char *name)
+{
+    return find_stream(jsz, name) != NULL;
 }
 
 static struct stream *list_streams(const json_t *jsz, size_t *ret_n, struct arena *mem)
@@ -117,24 +123,39 @@ static bool has_leader(const struct stream *s)
     return !cluster || json_string_length(json_object_get(cluster, "leader")) > 0;
 }
 
-/* ---- dead letters ---- */
+/* ---- dead letters and delayed messages ---- */
+
+/* Discards *counts if the stream has changed. */
+static bool need_count(json_t **counts, json_int_t *counted_messages, json_int_t *counted_last,
+                       const json_t *stream)
+{
+    const json_t *state = json_object_get(stream, "state");
+    json_int_t messages = int_field(state, "messages"), last = int_field(state, "last_seq");
+
+    if (!*counts || messages != *counted_messages || last != *counted_last) {
+        json_decref(*counts);
+        *counts = messages ? NULL : json_object();
+    }
+    *counted_messages = messages;
+    *counted_last = last;
+    return !*counts;
+}
 
 bool bus_metrics_need_dead_count(struct bus_metrics *m, const json_t *jsz)
 {
-    struct arena mem = {0};
-    size_t n;
-    const struct stream *first = list_streams(jsz, &n, &mem);
-    const json_t *state = n && first->kind == STREAM_DEAD ? first->state : NULL;
-    json_int_t messages = int_field(state, "messages"), last = int_field(state, "last_seq");
+    return need_count(&m->dead, &m->dead_messages, &m->dead_last, find_stream(jsz, BUS_DEAD));
+}
 
-    arena_deinit(&mem);
-    if (!m->dead || messages != m->dead_messages || last != m->dead_last) {
-        json_decref(m->dead);
-        m->dead = messages ? NULL : json_object();
-    }
-    m->dead_messages = messages;
-    m->dead_last = last;
-    return !m->dead;
+bool bus_metrics_need_delayed_count(struct bus_metrics *m, const json_t *jsz)
+{
+    return need_count(&m->delayed, &m->delayed_messages, &m->delayed_last,
+                      find_stream(jsz, BUS_LATER));
+}
+
+void bus_metrics_count_delayed(struct bus_metrics *m, const json_t *info)
+{
+    json_decref(m->delayed);
+    m->delayed = json_incref(json_object_get(json_object_get(info, "state"), "subjects"));
 }
 
 /* Subjects are dead.STREAM.CONSUMER.SUBJECT. If the server truncates the list, the counts stay unknown. */
@@ -236,7 +257,8 @@ static uint64_t scaled_count(const json_t *object, const char *name)
 }
 
 /* Every message of a queue that is not in flight counts as waiting, even without a consumer. */
-static void add_queue_metrics(struct sample *out, const struct stream *s)
+static void add_queue_metrics(struct sample *out, const struct bus_metrics *m,
+                              const struct stream *s)
 {
     uint64_t messages = scaled_count(s->state, "messages"), in_flight = 0;
     bool known = true;
@@ -254,7 +276,10 @@ static void add_queue_metrics(struct sample *out, const struct stream *s)
                       known ? messages - in_flight : METRIC_UNKNOWN);
     add_stream_series(out, s, "taken", METRIC_UNIT_COUNT, known ? in_flight : METRIC_UNKNOWN);
     if (queue_stream_is_own(s->detail))
-        add_stream_series(out, s, "jobs", METRIC_UNIT_COUNT, messages);
+        add_stream_series(
+            out, s, "jobs", METRIC_UNIT_COUNT,
+            messages + scaled_count(m->dead, s->name) +
+                scaled_count(m->delayed, arena_printf(out->mem, "later.%s", s->name)));
 }
 
 /* Unknown for a new or recreated stream. */
@@ -273,7 +298,7 @@ static void add_stream_metrics(struct sample *out, const struct bus_metrics *m,
                                const struct stream *s, kith_time now_us)
 {
     if (s->kind == STREAM_QUEUE)
-        add_queue_metrics(out, s);
+        add_queue_metrics(out, m, s);
     else
         add_stream_series(out, s, "messages", METRIC_UNIT_COUNT,
                           scaled_count(s->state, "messages"));

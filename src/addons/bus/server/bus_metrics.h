@@ -23,6 +23,8 @@ struct bus_metrics {   /* A zeroed struct is valid. */
     kith_time at_us;   /* Time of the last sample. */
     json_t *dead;      /* Each stream's number of dead letters; NULL if unknown. */
     json_int_t dead_messages, dead_last; /* The state of BUS_DEAD that `dead` refers to. */
+    json_t *delayed; /* The number of messages for each subject of BUS_LATER; NULL if unknown. */
+    json_int_t delayed_messages, delayed_last;
 };
 
 void bus_metrics_deinit(struct bus_metrics *m);
@@ -36,6 +38,9 @@ bool bus_metrics_has_stream(const json_t *jsz, const char *name); /* on this ser
 bool bus_metrics_need_dead_count(struct bus_metrics *m, const json_t *jsz);
 /* `info` is the STREAM.INFO of BUS_DEAD with all subjects, or NULL if the request failed. */
 void bus_metrics_count_dead(struct bus_metrics *m, const json_t *info);
+/* The same for the delayed messages in BUS_LATER. */
+bool bus_metrics_need_delayed_count(struct bus_metrics *m, const json_t *jsz);
+void bus_metrics_count_delayed(struct bus_metrics *m, const json_t *info);
 
 /* Consumers queried per sample. Queues with further consumers have gaps. */
 #define BUS_METRICS_WORKERS 256u

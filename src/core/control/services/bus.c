@@ -142,6 +142,7 @@ static void print_permissions(struct buf *out, const struct service_spec *spec, 
         add_subject(&l, "", bytes_str("$JS.API.INFO"), "");
     if (bytes_equal_str(spec->name, BUS_SERVICE)) { /* for addons/bus/server/bus_meter.h */
         add_subject(&l, "", bytes_str("$JS.API.CONSUMER.INFO.*.*"), "");
+        add_subject(&l, "", bytes_str("$JS.API.STREAM.INFO.KITH-LATER"), "");
         add_subject(&l, "", bytes_str(BUS_CACHE_CREATE), "");
     }
     add_streams(&l, inspect_subjects, bus->streams, bus->streams_n);

@@ -195,7 +195,9 @@ void job_submit(struct gateway *g, const struct submission *job)
     randombytes_buf(&random, sizeof(random));
     s->job = *job;
     s->job.label.id =
-        job->queue ? result_id_make(job->label.owner, ulid_ms(&fresh) + job->delay_ms, random)
+        job->queue ? result_id_make(
+                         job->label.owner, ulid_ms(&fresh) + job->delay_ms, random,
+                         (struct job_origin){result_id_hash_queue(job->queue), job->delay_ms > 0})
                    : fresh;
     s->deadline_us = clock_now_us() + JETSTREAM_TIMEOUT;
     if (job->key.len)

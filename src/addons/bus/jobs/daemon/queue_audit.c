@@ -1,6 +1,7 @@
 #include "addons/bus/jobs/daemon/queue_audit.h"
 
 #include "addons/bus/jobs/queue_stream.h"
+#include "addons/bus/queues/bus_streams.h"
 #include "core/wire/handlers.h"
 
 #include <inttypes.h>
@@ -12,6 +13,7 @@ struct pass {
     struct queue_audit *now;
     const struct queue_audit *last;
     json_t *streams; /* JetStream's descriptions, by name */
+    json_t *delayed; /* the number of messages of BUS_LATER, by subject; NULL if unknown */
 };
 
 static json_t *describe_queue(const char *subject, const struct handler_spec *h)
@@ -87,6 +89,23 @@ static bool ensure_consumer(struct pass *p, const char *name, const json_t *info
                                 json_object_get(declaration, "consumer"))) == KITH_DONE;
 }
 
+static struct queue_contents read_contents(const struct pass *p, const char *name)
+{
+    const json_t *info = json_object_get(p->streams, name);
+    const json_t *cluster = json_object_get(info, "cluster");
+    const json_t *delayed =
+        json_object_get(p->delayed, arena_printf(&p->now->mem, "later.%s", name));
+    struct queue_state state = queue_stream_read_state(info);
+
+    return (struct queue_contents){
+        .is_known = info && p->delayed &&
+                    (!cluster || json_string_length(json_object_get(cluster, "leader"))),
+        .jobs = state.jobs,
+        .first_seq = state.first_seq,
+        .last_seq = state.last_seq,
+        .delayed = (uint64_t)json_integer_value(delayed)};
+}
+
 static void audit_declared(struct pass *p, const char *name, const json_t *declaration,
                            int replicas)
 {
@@ -100,6 +119,7 @@ static void audit_declared(struct pass *p, const char *name, const json_t *decla
 
     *q = (struct reported_queue){
         .name = name,
+        .contents = read_contents(p, name),
         .is_exported = json_is_true(json_object_get(declaration, "exported")),
         .oldest_ms =
             info || !before ? queue_stream_read_state(info).oldest_ms : before->found.oldest_ms};
@@ -134,22 +154,34 @@ static void delete_stream(struct pass *p, const char *name)
 
 static void audit_undeclared(struct pass *p, const char *name, const json_t *info)
 {
-    struct queue_state state = queue_stream_read_state(info);
-    kith_time quiet_us = find_quiet_since(p, name, state.last_seq);
+    const struct audited_queue *before = find_queue(p->last, name);
+    struct queue_contents contents = read_contents(p, name);
+    uint64_t held = contents.jobs + contents.delayed;
+
+    bus_reset_deadline(p->b);
+    bool is_known =
+        contents.is_known &&
+        bus_stream_add_count(p->b, BUS_DEAD, arena_printf(&p->now->mem, "dead.%s.>", name), &held);
+    kith_time quiet_us = is_known && before && before->held == held
+                             ? find_quiet_since(p, name, contents.last_seq)
+                             : 0;
     kith_time since_us = quiet_us ? quiet_us : clock_now_us();
 
-    if (queue_stream_is_obsolete(name, state.jobs, clock_now_us() - since_us)) {
+    if (queue_stream_is_obsolete(name, held, clock_now_us() - since_us)) {
         kith_progress("deleting the queue %s, which no service declares", name);
         delete_stream(p, name);
         return;
     }
-    if (state.jobs && !quiet_us)
+    if (held && is_known && !quiet_us)
         kith_progress("keeping the queue %s, which no service declares, with %" PRIu64 " jobs",
-                      name, state.jobs);
-    p->now->queues[p->now->queues_n++] = (struct audited_queue){
-        .found = {.name = arena_str(&p->now->mem, bytes_str(name)), .oldest_ms = state.oldest_ms},
-        .last_seq = state.last_seq,
-        .undeclared_us = since_us};
+                      name, held);
+    p->now->queues[p->now->queues_n++] =
+        (struct audited_queue){.found = {.name = arena_str(&p->now->mem, bytes_str(name)),
+                                         .oldest_ms = queue_stream_read_state(info).oldest_ms,
+                                         .contents = contents},
+                               .last_seq = contents.last_seq,
+                               .held = held,
+                               .undeclared_us = since_us};
 }
 
 static void audit_results(struct pass *p, const char *name, const json_t *info)
@@ -181,6 +213,27 @@ static json_t *list_by_name(struct bus_link *b)
     return ret;
 }
 
+/* Unlike the list of streams, the list of their names includes those without a leader. */
+static bool has_listed_all_queues(const struct pass *p)
+{
+    struct bus_refusal refusal;
+    json_t *page = bus_api_try(p->b, "STREAM.NAMES", NULL, &refusal);
+    const json_t *names = json_object_get(page, "streams"), *name;
+    bool ret = page && (json_int_t)json_array_size(names) ==
+                           json_integer_value(json_object_get(page, "total"));
+    size_t i;
+
+    json_array_foreach(names, i, name)
+    {
+        const char *text = json_string_value(name);
+
+        if (text && strchr(text, HANDLER_SEPARATOR) && !json_object_get(p->streams, text))
+            ret = false;
+    }
+    json_decref(page);
+    return ret;
+}
+
 bool queue_audit_run(struct queue_audit *ret, struct bus_link *b, json_t *declared,
                      const struct queue_audit *last)
 {
@@ -189,11 +242,17 @@ bool queue_audit_run(struct queue_audit *ret, struct bus_link *b, json_t *declar
     json_t *value;
 
     bus_reset_deadline(b);
-    struct pass p = {.b = b, .now = ret, .last = last, .streams = list_by_name(b)};
+    struct pass p = {.b = b, .now = ret, .last = last};
 
     *ret = (struct queue_audit){0};
-    if (!p.streams)
+    p.delayed = bus_stream_count_by_subject(b, BUS_LATER, "later.*");
+    bus_reset_deadline(b);
+    p.streams = b->nats ? list_by_name(b) : NULL;
+    if (!p.streams) {
+        json_decref(p.delayed);
         return false;
+    }
+    ret->is_exhaustive = has_listed_all_queues(&p);
     ret->declared = json_incref(declared);
     ret->queues = arena_array(&ret->mem, json_object_size(declared) + json_object_size(p.streams),
                               sizeof(*ret->queues));
@@ -213,5 +272,6 @@ bool queue_audit_run(struct queue_audit *ret, struct bus_link *b, json_t *declar
         (!last->complete || declared != last->declared) && bus_dead_prepare(b))
         ret->complete = false;
     json_decref(p.streams);
+    json_decref(p.delayed);
     return true;
 }

@@ -13,6 +13,7 @@ void queue_audit_declare(json_t *declared, const struct gateway_version *v);
 struct audited_queue {
     struct reported_queue found;
     uint64_t last_seq;
+    uint64_t held;           /* of an undeclared queue: its jobs, including delayed and dead ones */
     kith_time undeclared_us; /* since when it is neither declared nor used; 0 if it is declared */
 };
 
@@ -21,7 +22,8 @@ struct queue_audit { /* valid when zeroed */
     json_t *declared;
     struct audited_queue *queues; /* by name, with BUS_CALLS and the streams of results */
     size_t queues_n;
-    bool complete; /* Every declared queue is ready, or cannot become so. */
+    bool is_exhaustive; /* No queue of the bus is missing from `queues`. */
+    bool complete;      /* Every declared queue is ready, or cannot become so. */
 };
 
 /* Returns false and leaves *ret zeroed if the streams cannot be listed. Logs what it changes or cannot change. */

@@ -18,6 +18,7 @@ struct keeper {
     json_t *declared;
     struct queue_audit audit;
     kith_time audit_due_us;
+    bool has_daemon;
 };
 
 /* Keeps the last declarations unless all can be read. */
@@ -53,13 +54,22 @@ static void read_declarations(struct keeper *k, struct connection *conn)
         buf_reset(&k->versions);
         buf_append(&k->versions, versions.data, versions.len);
     }
+    k->has_daemon = plan != NULL;
     if (!plan)
         connection_close(conn);
     buf_deinit(&versions);
 }
 
+/* While the bus grows, its streams are missing although their jobs are safe. */
+static bool may_be_growing(struct keeper *k)
+{
+    return !k->has_daemon || bus_read_grow_marker(&k->link).len;
+}
+
 static void audit_and_report(struct keeper *k)
 {
+    kith_time began_us = clock_now_us();
+    bool was_growing = may_be_growing(k);
     struct queue_audit next;
 
     if (!queue_audit_run(&next, &k->link, k->declared, &k->audit))
@@ -71,6 +81,8 @@ static void audit_and_report(struct keeper *k)
 
     for (size_t i = 0; i < next.queues_n; i++)
         queue_report_add(report, &next.queues[i].found);
+    if (next.is_exhaustive && !was_growing && !may_be_growing(k))
+        queue_report_set_exhaustive(report, began_us, clock_now_us());
     json_dumpf(report, k->out, JSON_COMPACT);
     fputc('\n', k->out);
     fflush(k->out);

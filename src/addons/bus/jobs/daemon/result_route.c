@@ -3,6 +3,7 @@
 #include "addons/bus/jobs/daemon/gateway_jobs.h"
 #include "addons/bus/jobs/daemon/result_store.h"
 #include "addons/bus/jobs/job_label.h"
+#include "addons/bus/jobs/job_search.h"
 #include "formats/spec/units.h"
 #include "lib/base/mem.h"
 
@@ -16,11 +17,25 @@ struct fetch {
     struct ulid id;
     struct bytes owner;
     struct result_slot slot;
-    kith_time until_us, pause_us;
+    kith_time until_us, pause_us, read_us;
     struct gateway_timer timer;
 };
 
+static struct job_searches searches;
+
 static void read_result(struct gateway *g, void *user);
+
+/* Call after a read that has found no record, or an unfinished one. */
+static bool is_job_gone(const struct gateway *g, const struct fetch *f)
+{
+    struct missing_result m = {.id = f->id,
+                               .origin = result_id_origin(&f->id, f->owner),
+                               .record_seq = f->slot.seq,
+                               .is_reopened = f->slot.seq && !f->slot.record.job_seq,
+                               .read_us = f->read_us};
+
+    return job_search_is_gone(&searches, &m, gateway_jobs_report(g));
+}
 
 static void respond_without_result(struct gateway *g, struct fetch *f, enum result_absence absence)
 {
@@ -57,6 +72,10 @@ static void on_result_read(struct gateway *g, void *user, enum result_outcome ou
         gateway_http_respond(
             g, f->exchange,
             &(struct http_reply){.status = r->status, .type = r->content_type, .body = r->body});
+    } else if (absence == RESULT_PENDING && is_job_gone(g, f)) {
+        gateway_http_fail(
+            g, f->exchange, GATEWAY_EXPIRED,
+            "the job or its result was deleted, as by `kith bus queue rm` or `kith down --volumes`");
     } else if (absence != RESULT_PENDING || g->stopping || clock_now_us() >= f->until_us) {
         respond_without_result(g, f, absence);
     } else {
@@ -74,6 +93,7 @@ static void read_result(struct gateway *g, void *user)
 {
     struct fetch *f = user;
 
+    f->read_us = clock_now_us();
     result_store_read(g, &f->slot, on_result_read);
 }
 

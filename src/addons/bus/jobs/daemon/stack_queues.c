@@ -10,13 +10,29 @@
 static int delete_queue(struct bus_link *b, const char *name)
 {
     kith_progress("deleting the queue %s", name);
-    int status = bus_stored_erase(b, BUS_DEAD, arena_printf(b->conn->mem, "dead.%s.>", name),
-                                  UINT64_MAX, /* ret_count= */ NULL);
+    return bus_stream_remove(b, name, /* queue= */ true);
+}
 
-    if (status == KITH_DONE)
-        status = bus_stored_erase(b, BUS_LATER, arena_printf(b->conn->mem, "later.%s", name),
-                                  UINT64_MAX, /* ret_count= */ NULL);
-    return status ? status : bus_stream_remove(b, name, /* queue= */ true);
+static void print_count(struct buf *out, uint64_t count, const char *noun)
+{
+    if (count)
+        buf_printf(out, "%s%" PRIu64 " %s%s", out->len ? ", " : "", count, noun,
+                   count == 1 ? "" : "s");
+}
+
+static void report_kept(struct bus_link *b, const char *name, uint64_t jobs)
+{
+    struct buf kept = {0};
+    uint64_t delayed = 0;
+
+    (void)bus_stream_add_count(b, BUS_LATER, arena_printf(b->conn->mem, "later.%s", name),
+                               &delayed);
+    print_count(&kept, jobs, "job");
+    print_count(&kept, delayed, "delayed job");
+    print_count(&kept, bus_dead_count(b, name), "dead letter");
+    if (kept.len)
+        kith_progress("keeping the queue %s with %s", name, buf_cstr(&kept));
+    buf_deinit(&kept);
 }
 
 static int take_down_stream(struct bus_link *b, const json_t *info, struct bytes stack,
@@ -33,9 +49,8 @@ static int take_down_stream(struct bus_link *b, const json_t *info, struct bytes
     if (!bytes_starts(bytes_str(name), stack) || name[stack.len] != HANDLER_SEPARATOR)
         return KITH_DONE;
     *ret_found = true;
-    if (!deletes && jobs)
-        kith_progress("keeping the queue %s with %" PRIu64 " job%s", name, jobs,
-                      jobs == 1 ? "" : "s");
+    if (!deletes)
+        report_kept(b, name, jobs);
     return deletes ? delete_queue(b, name) : KITH_DONE;
 }
 
