@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
 from gateway_lab import Client, GatewayLab  # noqa: E402
-from job_lab import connect_to_bus  # noqa: E402
+from job_lab import ask_jetstream  # noqa: E402
 
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 FUNCTIONS: dict[str, Any] = {
@@ -44,10 +44,9 @@ def a_container_calls_a_handler_on_another_host(lab: GatewayLab) -> None:
 def the_first_result_is_cached(lab: GatewayLab) -> None:
     """The cache exists before the first call of a pure function, and takes its result."""
     web = lab.client("shop-web")
-    with connect_to_bus(lab) as bus:
-        wait("the stream", lambda: bus.stream("STREAM.INFO.KITH-CACHE"), 30)
-        first = web.post("/call/pure", {}).json
-        wait("the result is stored", lambda: bus.stream("STREAM.INFO.KITH-CACHE")["state"]["messages"], 30)
+    wait("the stream", lambda: ask_jetstream(lab, "STREAM.INFO.KITH-CACHE"), 30)
+    first = web.post("/call/pure", {}).json
+    wait("the result is stored", lambda: ask_jetstream(lab, "STREAM.INFO.KITH-CACHE")["state"]["messages"], 30)
     expect("the second result, and the runs", (web.post("/call/pure", {}).json, len(lab.take_seen("shop-api"))), (first, 1))
 
 

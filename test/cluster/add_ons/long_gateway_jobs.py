@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from gateway_lab import GatewayLab  # noqa: E402
-from job_lab import await_result, connect_to_bus, submit  # noqa: E402
+from job_lab import ask_jetstream, await_result, connect_to_bus, submit  # noqa: E402
 
 ASYNC = {"Prefer": "wait=1, respond-async"}
 QUEUES: dict[str, Any] = {
@@ -52,8 +52,7 @@ def a_job_has_a_result_on_every_host(lab: GatewayLab) -> None:
         expect("the result", await_result(client, id_).json == job, True)
     headers = lab.take_seen("shop-worker")[0]["headers"]
     expect("the headers", [headers[name] for name in ("Kith-Id", "Kith-Caller", "Kith-Attempt")], [id_, "shop-web", "1"])
-    with connect_to_bus(lab) as bus:
-        expect("compression", bus.stream("STREAM.INFO.KITH-RESULTS-shop")["state"]["bytes"] < 10000, True)
+    expect("compression", ask_jetstream(lab, "STREAM.INFO.KITH-RESULTS-shop")["state"]["bytes"] < 10000, True)
     expect("kith queue", describe(lab, "shop:hasty", "tries", "deadline_ms", "backoff_ms"), [2, 1000, [100]])
     lab.kith_on_host("send", "shop:mail", '{"to": "ann"}')
     expect("a job of kith send", wait("its run", lambda: lab.take_seen("shop-worker"), 30)[0]["body"], '{"to":"ann"}')
@@ -139,24 +138,23 @@ def a_stack_evicts_only_its_own_results(lab: GatewayLab) -> None:
     ids = {client: submit(client, "/queue/shop:work", {}) for client in (shop, billing)}
     for client, id_ in ids.items():
         await_result(client, id_).json
-    with connect_to_bus(lab) as bus:
-        config = bus.stream("STREAM.INFO.KITH-RESULTS-billing")["config"]
-        bus.stream("STREAM.UPDATE.KITH-RESULTS-billing", **{**config, "max_msgs": 5})
-        for _ in range(6):
-            await_result(billing, submit(billing, "/queue/shop:work", {})).json
-        wait("the eviction", lambda: billing.get("/results/" + ids[billing]).status == 410, 60)
-        expect("the other stack's result", shop.get("/results/" + ids[shop]).status, 200)
-        bus.stream("STREAM.DELETE.KITH-RESULTS-billing")
+    config = ask_jetstream(lab, "STREAM.INFO.KITH-RESULTS-billing")["config"]
+    ask_jetstream(lab, "STREAM.UPDATE.KITH-RESULTS-billing", **{**config, "max_msgs": 5})
+    for _ in range(6):
         await_result(billing, submit(billing, "/queue/shop:work", {})).json
-        reserved = sum(max(s["config"]["max_bytes"], 0) for s in bus.stream("STREAM.LIST")["streams"])
-        bus.stream("STREAM.CREATE.all", name="all", subjects=["all"], max_bytes=(10 << 30) - reserved - (1 << 20))
-        lab.deploy("late", {"web": lab.service(on=3, queues={"work": {"path": "/work"}})})
-        late = lab.client("late-web")
-        late.post("/queue/work", {}).expect_error(429, "overloaded", "cannot keep the results")
-        bus.stream("STREAM.DELETE.all")
-        await_result(late, wait("its acceptance", lambda: submit(late, "/queue/work", {}), 30)).json
-        lab.kith_on_host("down", "late", "--volumes", timeout=120)
-        expect_not_in("the streams", "KITH-RESULTS-late", bus.stream("STREAM.NAMES")["streams"])
+    wait("the eviction", lambda: billing.get("/results/" + ids[billing]).status == 410, 60)
+    expect("the other stack's result", shop.get("/results/" + ids[shop]).status, 200)
+    ask_jetstream(lab, "STREAM.DELETE.KITH-RESULTS-billing")
+    await_result(billing, submit(billing, "/queue/shop:work", {})).json
+    reserved = sum(max(s["config"]["max_bytes"], 0) for s in ask_jetstream(lab, "STREAM.LIST")["streams"])
+    ask_jetstream(lab, "STREAM.CREATE.all", name="all", subjects=["all"], max_bytes=(10 << 30) - reserved - (1 << 20))
+    lab.deploy("late", {"web": lab.service(on=3, queues={"work": {"path": "/work"}})})
+    late = lab.client("late-web")
+    late.post("/queue/work", {}).expect_error(429, "overloaded", "cannot keep the results")
+    ask_jetstream(lab, "STREAM.DELETE.all")
+    await_result(late, wait("its acceptance", lambda: submit(late, "/queue/work", {}), 30)).json
+    lab.kith_on_host("down", "late", "--volumes", timeout=120)
+    expect_not_in("the streams", "KITH-RESULTS-late", ask_jetstream(lab, "STREAM.NAMES")["streams"])
 
 
 def asynchronous_calls_end(lab: GatewayLab) -> None:
@@ -183,12 +181,11 @@ def results_expire(lab: GatewayLab) -> None:
     web = lab.client("shop-web")
     id_ = submit(web, "/queue/mail", {"to": 1})
     await_result(web, id_).json
-    with connect_to_bus(lab) as bus:
-        config = bus.stream("STREAM.INFO.KITH-RESULTS-shop")["config"]
-        bus.stream("STREAM.UPDATE.KITH-RESULTS-shop", **{**config, "max_age": 10 ** 9, "duplicate_window": 10 ** 9})
-        wait("the expiry", lambda: web.get("/results/" + id_).status == 410, 60)
-        web.get("/results/" + id_).expect_error(410, "expired")
-        bus.stream("STREAM.UPDATE.KITH-RESULTS-shop", **config)
+    config = ask_jetstream(lab, "STREAM.INFO.KITH-RESULTS-shop")["config"]
+    ask_jetstream(lab, "STREAM.UPDATE.KITH-RESULTS-shop", **{**config, "max_age": 10 ** 9, "duplicate_window": 10 ** 9})
+    wait("the expiry", lambda: web.get("/results/" + id_).status == 410, 60)
+    web.get("/results/" + id_).expect_error(410, "expired")
+    ask_jetstream(lab, "STREAM.UPDATE.KITH-RESULTS-shop", **config)
 
 
 def a_stopped_worker_returns_its_job(lab: GatewayLab) -> None:

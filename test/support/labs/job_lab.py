@@ -78,3 +78,9 @@ def connect_to_bus(lab: GatewayLab) -> Nats:
         lab.kith_on_host("messages", str(directory))
     with inside(lab.host(peer)):
         return Nats(peer.addr + ":4222", (directory / "messages.nk").read_text().strip(), (directory / "messages-ca.pem").read_text())
+
+
+def ask_jetstream(lab: GatewayLab, api: str, /, **body: Any) -> Any:
+    """Connects for each request, because the server closes a connection whose client leaves its pings unanswered."""
+    with connect_to_bus(lab) as bus:
+        return bus.stream(api, **body)
