@@ -73,11 +73,10 @@ static int create_intent(struct backup_job *job, const char *download)
 /* The refusal is the probe's last line. Its second sentence is advice for a deploy. */
 static const char *extract_cause(struct bytes errors, struct arena *mem)
 {
-    char *text = arena_str(mem, errors), *cause = text;
-
-    for (char *line; (line = strsep(&text, "\n"));)
-        cause = *line ? line : cause;
-    char *end = strstr(cause, ". ");
+    while (errors.len && errors.data[errors.len - 1] == '\n')
+        errors.len--;
+    char *text = arena_str(mem, errors), *newline = strrchr(text, '\n');
+    char *cause = newline ? newline + 1 : text, *end = strstr(cause, ". ");
 
     if (end)
         *end = '\0';
