@@ -35,6 +35,8 @@ kith_bus = static_library(
         'jobs/daemon/result_store.c',
         'jobs/daemon/result_streams.c',
         'jobs/daemon/stack_queues.c',
+        'jobs/daemon/stored_result.c',
+        'jobs/daemon/stranded_jobs.c',
         'jobs/job_input.c',
         'jobs/job_label.c',
         'jobs/job_policy.c',

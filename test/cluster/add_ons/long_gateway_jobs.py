@@ -2,6 +2,8 @@
 """Queues, asynchronous calls and results by HTTP, and their bad inputs, with one server of the bus, which later grows."""
 import json
 import os
+import pathlib
+import shutil
 import sys
 import time
 from typing import Any
@@ -203,6 +205,41 @@ def a_stopped_worker_returns_its_job(lab: GatewayLab) -> None:
     await_result(web, id_).json
 
 
+def stranded_jobs_are_settled(lab: GatewayLab) -> None:
+    """A power failure can keep the acknowledgements of jobs and undo their removal. Only one without a result runs again."""
+    web = lab.client("shop-web")
+    [messages] = pathlib.Path(lab.folder).glob("**/streams/shop:work/msgs")
+    saved = pathlib.Path(lab.folder, "saved-msgs")
+
+    def count_stored() -> Any:
+        return describe(lab, "shop:work", "messages")[0]
+
+    lab.kith_on_host("stop", "shop-worker", "--wait")
+    done, dead, unrecorded = (submit(web, "/queue/work", job) for job in ({}, {"status": 422}, {}))
+    lab.kith_on_host("send", "shop:work", "{}")  # has no id of its own
+    lab.kith_on_host("stop", "kith-nats", "--wait")
+    shutil.copytree(messages, saved)
+    lab.kith_on_host("start", "kith-nats", "--wait")
+    lab.kith_on_host("start", "shop-worker", "--wait")
+    wait("the jobs to end", lambda: count_stored() == 0, 90)
+    record = ask_jetstream(lab, "STREAM.MSG.GET.KITH-RESULTS-shop", last_by_subj="_RESULT.%s.shop" % unrecorded)
+    ask_jetstream(lab, "STREAM.MSG.DELETE.KITH-RESULTS-shop", seq=record["message"]["seq"])
+    letters = describe(lab, "shop:work", "dead")
+    lab.take_seen("shop-worker")
+
+    lab.kith_on_host("stop", "kith-nats", "--wait")
+    owner = messages.stat()
+    shutil.rmtree(messages)
+    saved.rename(messages)
+    for path in messages, *messages.iterdir():
+        os.chown(path, owner.st_uid, owner.st_gid)
+    lab.kith_on_host("start", "kith-nats", "--wait")
+    wait("the queue to be empty", lambda: count_stored() == 0, 150)
+    expect("the results", [await_result(web, id_).status for id_ in (done, dead, unrecorded)], [200, 502, 200])
+    expect("what ran again", [r["headers"]["Kith-Id"] for r in lab.take_seen("shop-worker")], [unrecorded])
+    expect("the dead letters", describe(lab, "shop:work", "dead"), letters)
+
+
 def growing_the_bus_keeps_jobs_and_results(lab: GatewayLab) -> None:
     """A waiting job and a stored result survive `kith messages grow`."""
     web = lab.client("shop-web")
@@ -244,7 +281,7 @@ def main() -> int:
     with GatewayLab() as lab:
         return story(*on(lab, a_job_has_a_result_on_every_host, keys_delays_and_topics, failures_end_as_dead_letters,
                          bad_requests_get_their_own_status, queues_and_results_belong_to_their_stack, a_stack_evicts_only_its_own_results,
-                         asynchronous_calls_end, a_stopped_worker_returns_its_job, results_expire,
+                         asynchronous_calls_end, a_stopped_worker_returns_its_job, results_expire, stranded_jobs_are_settled,
                          growing_the_bus_keeps_jobs_and_results, jobs_outlast_their_release))
 
 

@@ -22,6 +22,12 @@ struct result_record {
         job_seq; /* The job's sequence number in its queue. A requeued dead letter has a new one. */
 };
 
+/* Whether the job with this sequence number needs no further attempt. */
+static inline bool result_record_ends_job(const struct result_record *r, uint64_t job_seq)
+{
+    return r->status == RESULT_DONE || (r->job_seq == job_seq && r->status != RESULT_UNFINISHED);
+}
+
 struct bytes result_record_subject(struct bytes owner, const char *key, struct arena *mem);
 
 /* The message borrows `subject` and the record's body, or is in `mem`. The content type must be one line. */

@@ -410,7 +410,7 @@ int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stre
     return 0;
 }
 
-static int erase_message(struct bus_link *b, const char *stream, uint64_t seq, struct arena *mem)
+int bus_stored_remove(struct bus_link *b, const char *stream, uint64_t seq, struct arena *mem)
 {
     struct bus_refusal refusal;
     json_t *done =
@@ -446,7 +446,7 @@ int bus_stored_erase(struct bus_link *b, const char *stream, const char *subject
 
         if (r == BUS_NONE)
             break;
-        status = r ? KITH_FAILED : erase_message(b, stream, m.seq, &mem);
+        status = r ? KITH_FAILED : bus_stored_remove(b, stream, m.seq, &mem);
         count += status == KITH_DONE;
     }
     if (ret_count)

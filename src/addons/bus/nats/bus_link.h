@@ -103,6 +103,8 @@ int bus_stored_parse(struct bus_stored *ret, const struct nats_frame *response, 
 /* Reads the first message from `seq` on that matches `subject`. Reports errors. */
 int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stream, uint64_t seq,
                     const char *subject, struct arena *mem);
+/* Deletes one message, which may be gone already. Reports errors. */
+int bus_stored_remove(struct bus_link *b, const char *stream, uint64_t seq, struct arena *mem);
 /* Deletes the oldest `max` messages that match `subject`. A missing stream has none. *ret_count, unless it is NULL,
  * is the number deleted, also after a failure. */
 int bus_stored_erase(struct bus_link *b, const char *stream, const char *subject, uint64_t max,

@@ -1,5 +1,8 @@
 #include "addons/bus/queues/bus_sweep.h"
 
+#include "addons/bus/jobs/daemon/stranded_jobs.h"
+#include "addons/bus/jobs/queue_stream.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,8 +13,8 @@
  * this many sweeps. */
 #define SWEEPS_RETRY 60
 /* Time limit: no letters are moved during a sweep, and a queue without a leader does not respond. */
-#define SWEEP_US      (3 * KITH_SEC)
-#define ADVISORIES_US (15 * KITH_SEC) /* Time limit for writing one consumer's advisories. */
+#define SWEEP_US  (3 * KITH_SEC)
+#define SETTLE_US (15 * KITH_SEC) /* Time limit for one consumer's untracked messages. */
 
 static json_t *query_api(struct bus_link *b, const char *what, const char *name)
 {
@@ -20,6 +23,11 @@ static json_t *query_api(struct bus_link *b, const char *what, const char *name)
 
     snprintf(subject, sizeof(subject), "%s.%s", what, name);
     return bus_api_try(b, subject, NULL, &refusal);
+}
+
+static const char *name_of(const json_t *stream)
+{
+    return json_string_value(json_object_get(json_object_get(stream, "config"), "name"));
 }
 
 static json_int_t state_field(const json_t *stream, const char *name)
@@ -110,7 +118,7 @@ static bool write_advisories(struct bus_link *b, const char *queue, const json_t
     struct arena mem = {0};
     struct bus_stored m = {0};
 
-    b->deadline_us = clock_now_us() + ADVISORIES_US;
+    b->deadline_us = clock_now_us() + SETTLE_US;
     while (more && !failed && clock_now_us() < b->deadline_us - SWEEP_US) {
         struct bus_outgoing advisories[BUS_BATCH_MAX];
         size_t n = 0;
@@ -132,10 +140,11 @@ static bool write_advisories(struct bus_link *b, const char *queue, const json_t
     return !more && !failed;
 }
 
-/* `floors` are from before the consumers changed their leaders. Returns whether all were written. */
-static bool write_all_advisories(struct bus_link *b, const char *queue, const json_t *consumers,
-                                 const json_t *floors)
+/* `floors` are from before the consumers changed their leaders. Returns whether all messages were handled. */
+static bool settle_untracked(struct bus_link *b, const json_t *stream, const json_t *consumers,
+                             const json_t *floors)
 {
+    const char *queue = name_of(stream);
     bool complete = true;
     const json_t *consumer;
     size_t i;
@@ -144,9 +153,12 @@ static bool write_all_advisories(struct bus_link *b, const char *queue, const js
     {
         const json_t *floor =
             json_object_get(floors, json_string_value(json_object_get(consumer, "name")));
+        uint64_t seq = (uint64_t)json_integer_value(floor);
 
-        if (floor)
-            complete &= write_advisories(b, queue, consumer, (uint64_t)json_integer_value(floor));
+        if (floor && queue_stream_is_own(stream))
+            complete &= stranded_jobs_settle(b, queue, seq, clock_now_us() + SETTLE_US - SWEEP_US);
+        else if (floor)
+            complete &= write_advisories(b, queue, consumer, seq);
     }
     return complete;
 }
@@ -167,10 +179,11 @@ static bool is_below_any(json_int_t seq, json_t *floors)
 /* Handles a queue with untracked messages, depending on how many sweeps have found the same first message. A dead
  * message holds back its consumer's floor until nothing is in flight, so the count restarts once the floor has
  * passed it. */
-static void handle_suspect(struct sweep *s, json_t *suspects, const char *queue, json_int_t first,
+static void handle_suspect(struct sweep *s, json_t *suspects, const json_t *stream,
                            const json_t *consumers)
 {
-    json_int_t previous = 0, sweeps = 0;
+    const char *queue = name_of(stream);
+    json_int_t first = state_field(stream, "first_seq"), previous = 0, sweeps = 0;
     json_t *floors = NULL, *now = floors_of(consumers);
 
     json_unpack(json_object_get(s->suspects, queue), "[IIo]", &previous, &sweeps, &floors);
@@ -184,7 +197,7 @@ static void handle_suspect(struct sweep *s, json_t *suspects, const char *queue,
             change_leaders(&s->link, queue, consumers);
     } else if (sweeps % SWEEPS_RETRY == SWEEPS_TO_CONFIRM + 1 &&
                nats_replicas_agree(nats_server(s->link.nats)) &&
-               !write_all_advisories(&s->link, queue, consumers, floors)) {
+               !settle_untracked(&s->link, stream, consumers, floors)) {
         json_object_del(suspects, queue); /* Start over, instead of waiting for SWEEPS_RETRY. */
     }
 }
@@ -195,8 +208,8 @@ static void sweep_queue(struct sweep *s, json_t *suspects, const char *queue, co
     json_t *after = list ? query_api(&s->link, "STREAM.INFO", queue) : NULL;
     const json_t *consumers = json_object_get(list, "consumers");
 
-    if (after && count_untracked(before, consumers, after) > 0)
-        handle_suspect(s, suspects, queue, state_field(after, "first_seq"), consumers);
+    if (name_of(after) && count_untracked(before, consumers, after) > 0)
+        handle_suspect(s, suspects, after, consumers);
     json_decref(after);
     json_decref(list);
 }
@@ -212,8 +225,7 @@ void sweep_queues(struct sweep *s)
 
     json_array_foreach(all, i, stream)
     {
-        const char *name =
-            json_string_value(json_object_get(json_object_get(stream, "config"), "name"));
+        const char *name = name_of(stream);
 
         if (s->link.nats && clock_now_us() < s->link.deadline_us && name && bus_is_queue(stream) &&
             state_field(stream, "messages"))

@@ -10,7 +10,8 @@
  * The sweep first asks the leaders of the queue's consumers to step down. The new leaders remove the acknowledged
  * messages. Up to nats-server 2.10 they also read from disk that a dead message is in flight, find that it is dead, and
  * report it again. A message that is still there at the next sweep, below its consumer's floor, is dead, and this
- * module writes its advisory.
+ * module writes its advisory. The queues of the gateways have no limit on deliveries, and so no such messages: what is
+ * left in them is for jobs/daemon/stranded_jobs.h.
  */
 #include "addons/bus/nats/bus_link.h"
 

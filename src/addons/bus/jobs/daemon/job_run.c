@@ -62,8 +62,7 @@ static bool resume_from_result(struct gateway *g, struct job *j, enum result_out
     const struct result_record *r = &j->held.result.record;
     bool is_read = outcome == RESULT_OK;
     bool is_current = is_read && r->job_seq == j->held.delivery.seq;
-    bool has_ended =
-        is_read && (r->status == RESULT_DONE || (is_current && r->status != RESULT_UNFINISHED));
+    bool has_ended = is_read && result_record_ends_job(r, j->held.delivery.seq);
 
     if (outcome == RESULT_UNAVAILABLE || has_ended) {
         end_job(g, j, has_ended ? HELD_JOB_DONE : HELD_JOB_PAUSE_MS);

@@ -1,41 +1,10 @@
 #include "addons/bus/jobs/daemon/result_reopen.h"
 
+#include "addons/bus/jobs/daemon/stored_result.h"
 #include "addons/bus/jobs/job_label.h"
-#include "addons/bus/jobs/queue_stream.h"
-#include "addons/bus/jobs/result_record.h"
 #include "core/wire/handlers.h"
 
 #include <string.h>
-
-/* *ret_status is 0 if there is no valid record. */
-static int read_record(struct bus_stored *ret, unsigned *ret_status, struct bus_link *b,
-                       struct bytes owner, struct bytes subject, struct arena *mem)
-{
-    const char *stream = queue_stream_results_name(owner, mem);
-    struct bus_refusal refusal;
-    struct result_record record;
-
-    *ret = (struct bus_stored){0};
-    *ret_status = 0;
-    bus_reset_deadline(b);
-    json_t *found =
-        bus_api_try(b, arena_printf(mem, "STREAM.MSG.GET.%s", stream),
-                    json_pack("{s:s}", "last_by_subj", arena_str(mem, subject)), &refusal);
-
-    if (!found && refusal.code != 404)
-        return refusal.code ? kith_failed("%s: %s", stream, refusal.text) : KITH_FAILED;
-    if (!found && strstr(refusal.text, "stream not found")) /* All its results have expired. */
-        return bus_api_do(b, "STREAM.CREATE", stream,
-                          queue_stream_results_config(owner, bus_replicas(b)));
-    if (!found)
-        return KITH_DONE;
-    bus_stored_read(ret, found, mem);
-    json_decref(found);
-    struct nats_message m = {.subject = subject, .headers = ret->headers, .payload = ret->payload};
-
-    *ret_status = result_record_decode(&record, &m, mem) ? record.status : 0;
-    return KITH_DONE;
-}
 
 static const char *make_message_id(struct arena *mem)
 {
@@ -54,19 +23,18 @@ int result_reopen_all(struct reopened_results *ret, struct bus_link *b,
     for (size_t i = 0; i < n; i++) {
         struct nats_message m = {.subject = letters[i].subject, .headers = letters[i].headers};
         struct job_label label;
-        struct bus_stored last;
-        unsigned status;
+        struct stored_result last;
 
         job_label_read(&label, &m, &(struct nats_delivery){0});
         if (!label.is_validated || !memchr(m.subject.data, HANDLER_SEPARATOR, m.subject.len))
             continue;
         struct bytes subject = result_record_subject(label.owner, ulid_text(&label.id).s, mem);
 
-        if (read_record(&last, &status, b, label.owner, subject, mem))
+        if (stored_result_read(&last, b, label.owner, subject, mem))
             return KITH_FAILED;
-        if (status == RESULT_DONE) /* A gateway that was cut off has finished it. */
+        if (last.record.status == RESULT_DONE) /* A gateway that was cut off has finished it. */
             continue;
-        ret->of_letter[i] = (struct reopened_result){.owner = label.owner, .failure = last};
+        ret->of_letter[i] = (struct reopened_result){.owner = label.owner, .failure = last.message};
         m = result_record_encode(subject, &(struct result_record){.status = RESULT_UNFINISHED},
                                  mem);
         records[records_n++] = (struct bus_outgoing){.subject = subject,
@@ -81,12 +49,11 @@ int result_reopen_all(struct reopened_results *ret, struct bus_link *b,
 static int restore_failure(const struct reopened_result *r, struct bus_link *b, struct arena *mem)
 {
     struct buf headers = {0};
-    struct bus_stored last;
-    unsigned found;
-    int status = read_record(&last, &found, b, r->owner, r->failure.subject, mem);
+    struct stored_result last;
+    int status = stored_result_read(&last, b, r->owner, r->failure.subject, mem);
 
     bus_headers_copy(&headers, r->failure.headers);
-    if (status == KITH_DONE && found == RESULT_UNFINISHED)
+    if (status == KITH_DONE && last.record.status == RESULT_UNFINISHED)
         status = bus_store(b,
                            &(struct bus_outgoing){.subject = r->failure.subject,
                                                   .headers = buf_bytes(&headers),
