@@ -26,6 +26,7 @@ class Container:
     variables: dict[str, str]
     release: int
     settings: str
+    is_scratch: bool = False  # of the drill of one service, which has no KITH_DRILL
 
     @property
     def role(self) -> str:
@@ -33,7 +34,7 @@ class Container:
 
     @property
     def stack(self) -> str:
-        return "drill-" * ("KITH_DRILL" in self.variables) + self.variables["APP_STACK"]
+        return "drill-" * (self.is_scratch or "KITH_DRILL" in self.variables) + self.variables["APP_STACK"]
 
     def is_frozen(self) -> bool:
         """Also true once it has exited."""
@@ -52,6 +53,12 @@ def read_proc(pid: int, name: str) -> bytes:
             return file.read()
     except OSError:
         return b""
+
+
+def mounted_volumes(pid: int) -> set[tuple[bytes, ...]]:
+    """The device and the source directory of each volume that the process has mounted."""
+    mounts = (line.split() for line in read_proc(pid, "mountinfo").splitlines())
+    return {tuple(fields[2:4]) for fields in mounts if fields[4] == b"/data" or fields[4].startswith(b"/var/lib/postgresql")}
 
 
 def count_seccomp_filters(pid: int) -> int | None:
@@ -95,6 +102,7 @@ class ProcessTable:
         self.list_servers, self.starts = list_servers, starts
         self.seen: dict[int, Container] = {}  # in the order of their starts, including those that have exited
         self.cgroups: set[str] = set()
+        self.drilled: Container | None = None  # while its service is drilled
         self.lock = threading.Lock()
 
     def inspect(self, pid: int) -> None:
@@ -104,6 +112,8 @@ class ProcessTable:
         container = Container(pid, next((s for s in self.list_servers() if pid_namespace(s.init) in namespaces), None), variables,
                               json.loads(read_proc(pid, "root/app/release.json") or "{}").get("number", 0),
                               read_proc(pid, "root/etc/app.conf").decode())
+        if (drilled := self.drilled) and variables.get("APP_ROLE") == drilled.role:
+            container.is_scratch = mounted_volumes(pid).isdisjoint(mounted_volumes(drilled.pid))
         # A backend of PostgreSQL has the command line of its parent for a moment.
         if "APP_ROLE" in variables and parents and parents[0] not in self.seen and is_main_process(pid):
             self.seen[pid] = container

@@ -207,16 +207,20 @@ def interrupted_restore(world: World) -> None:
 @step("data", needs=("backups on",), may_overlap=False, quiet=True)
 def cancelled_drill(world: World) -> None:
     require(world.project.backups and world.in_effect and not world.recovering and world.query("operations") is not None)
-    started = world.kith("restore", "-p", STACK, world.project.db, "--drill", "--detach")
-    require(started.ok)
 
     def leftovers() -> str:
         names = [row["name"] for noun in ("services", "volumes") for row in world.query(noun) or []]
         names += [op["state"] for op in world.query("operations") or []]
         return " ".join(name for name in names if re.search(r"-drill-|\.scratch\.|^running$|^cleaning$", name))
 
-    outcome = world.kith("operations cancel", re.findall(r"\b[0-9A-Z]{26}\b", started.output)[0])
-    world.expect_effect("operations-cancel", outcome, leftovers, 60)
+    world.processes.drilled = next(iter(world.running("db")), None)
+    try:
+        started = world.kith("restore", "-p", STACK, world.project.db, "--drill", "--detach")
+        require(started.ok)
+        outcome = world.kith("operations cancel", re.findall(r"\b[0-9A-Z]{26}\b", started.output)[0])
+        world.expect_effect("operations-cancel", outcome, leftovers, 60)
+    finally:
+        world.processes.drilled = None
 
 
 def read_drill(world: World) -> dict[str, Any]:
