@@ -205,6 +205,21 @@ def a_stopped_worker_returns_its_job(lab: GatewayLab) -> None:
     await_result(web, id_).json
 
 
+def a_service_is_created_twice(lab: GatewayLab) -> None:
+    """The bus starts although two hosts have each created the same service with `messages`, as gateways do with kith-bus."""
+    path = pathlib.Path(lab.folder, "twice.yaml")
+    path.write_text("service: twice\nrun: {exec: [sleep, '1000']}\nmessages: {publish: [orders.new]}\n")
+    lab.hosts.silence(3)
+    for peer in lab.peers[0], lab.peers[2]:
+        peer.kith("apply", str(path))
+    lab.hosts.heal(3)
+    wait("the duplicate", lambda: lab.peers[0].ask("service", "twice")["aliases"], 90)
+    lab.wait_alive(90)
+    lab.kith_on_host("restart", "kith-nats", "--wait", timeout=120)
+    web = lab.client("shop-web")
+    wait("the bus", lambda: web.post("/call/again", {"result": 7}).status == 200, 60)
+
+
 def stranded_jobs_are_settled(lab: GatewayLab) -> None:
     """A power failure can keep the acknowledgements of jobs and undo their removal. Only one without a result runs again."""
     web = lab.client("shop-web")
@@ -281,8 +296,8 @@ def main() -> int:
     with GatewayLab() as lab:
         return story(*on(lab, a_job_has_a_result_on_every_host, keys_delays_and_topics, failures_end_as_dead_letters,
                          bad_requests_get_their_own_status, queues_and_results_belong_to_their_stack, a_stack_evicts_only_its_own_results,
-                         asynchronous_calls_end, a_stopped_worker_returns_its_job, results_expire, stranded_jobs_are_settled,
-                         growing_the_bus_keeps_jobs_and_results, jobs_outlast_their_release))
+                         asynchronous_calls_end, a_stopped_worker_returns_its_job, results_expire, a_service_is_created_twice,
+                         stranded_jobs_are_settled, growing_the_bus_keeps_jobs_and_results, jobs_outlast_their_release))
 
 
 if __name__ == "__main__":

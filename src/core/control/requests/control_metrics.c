@@ -175,7 +175,8 @@ static void collect_services(struct collector *col, bool here, uint32_t *left)
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (!s->row.name.len || !service_has_spec(s) || *left == 0 || runs_here(col, s) != here)
+        if (!s->row.name.len || !service_has_spec(s) || service_is_alias(&c->catalog, s) ||
+            *left == 0 || runs_here(col, s) != here)
             continue;
         (*left)--;
         add_metric(col,

@@ -2,6 +2,7 @@
 
 #include "core/auth/bus_keys.h"
 #include "core/auth/bus_permissions.h"
+#include "core/control/catalog/service_status.h"
 #include "core/control/services/functions_json.h"
 #include "core/control/services/spec_vars.h"
 #include "core/state/hash.h"
@@ -287,14 +288,14 @@ static void print_service(struct buf *out, const struct key32 *bus, const struct
     buf_str(out, "}\n");
 }
 
-/* Returns NULL if the service has no bus user. */
+/* Returns NULL if the service has no bus user. An alias has none, since a server refuses two users of one name. */
 static const struct service_spec *user_spec(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = startable_spec(c, s);
 
     if (spec && !spec->bus.enabled)
         spec = serving_spec(c, s);
-    return spec && spec->bus.enabled && s->row.desired != DESIRED_REMOVED ? spec : NULL;
+    return spec && spec->bus.enabled && service_exists(c, s) ? spec : NULL;
 }
 
 static bool has_functions(const struct catalog *c)

@@ -107,8 +107,7 @@ static void print_callable(struct buf *out, size_t end, const struct catalog *c,
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec =
-            s->row.desired == DESIRED_REMOVED ? NULL : startable_spec(c, s);
+        const struct service_spec *spec = service_exists(c, s) ? startable_spec(c, s) : NULL;
 
         for (uint32_t i = 0; spec && i < spec->functions_n && out->len < end; i++) {
             if (!may_call(bus, &spec->functions[i]))
@@ -173,8 +172,7 @@ void functions_json_print_all(struct buf *out, const struct catalog *c)
     buf_str(out, "{\"functions\": [");
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec =
-            s->row.desired == DESIRED_REMOVED ? NULL : startable_spec(c, s);
+        const struct service_spec *spec = service_exists(c, s) ? startable_spec(c, s) : NULL;
 
         for (uint32_t i = 0; spec && i < spec->functions_n && out->len < end; i++) {
             buf_printf(out, "%s\n{", comma);

@@ -167,6 +167,52 @@ static void test_rule_service_learns_which_functions_are_idempotent(void **state
 }
 
 /* Otherwise any service could impersonate a server. */
+static unsigned count_occurrences(const char *text, const char *part)
+{
+    unsigned n = 0;
+
+    for (; (text = strstr(text, part)); text++)
+        n++;
+    return n;
+}
+
+/* nats-server does not start with two users of one key. */
+static void test_service_created_twice_is_listed_once(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+    struct service_spec web = with_bus("web");
+    struct function_spec price = {.name = bytes_str("orders.new"), .version = bytes_str("1.0.0")};
+    struct arena mem = {0};
+
+    web.functions = &price;
+    web.functions_n = 1;
+    world_cut(w, 0, 1);
+    world_apply(w, 0, &web, 1);
+    world_run(w, KITH_SEC);
+    world_apply(w, 1, &web, 1);
+    world_run(w, KITH_SEC);
+    world_revive(w, 0);
+    world_revive(w, 1);
+    world_heal(w, 0, 1);
+    world_run(w, 10 * KITH_SEC);
+    for (size_t i = 0; i < 2; i++) {
+        struct spec_vars v = {.catalog = &w->nodes[i].control->context.catalog,
+                              .bus_key = &(struct key32){{1}},
+                              .service = web.name,
+                              .spec = &web};
+
+        assert_int_equal(count_occurrences(resolve(&v, "${messages.accounts}", &mem), "{nkey: "),
+                         2); /* with the operator's */
+        assert_int_equal(count_occurrences(resolve(&v, "${messages.callable}", &mem), "orders.new"),
+                         1);
+        assert_int_equal(count_occurrences(resolve(&v, "${messages.functions}", &mem), "1.0.0"),
+                         2); /* as provided, and as callable */
+    }
+    arena_deinit(&mem);
+    world_free(w);
+}
+
 static void test_credentials_are_available_only_to_their_owners(void **state)
 {
     (void)state;
@@ -206,6 +252,7 @@ int main(void)
         cmocka_unit_test(test_mqtt_has_users_of_its_own),
         cmocka_unit_test(test_token_is_denied_all_versions_of_a_denied_function),
         cmocka_unit_test(test_rule_service_learns_which_functions_are_idempotent),
+        cmocka_unit_test(test_service_created_twice_is_listed_once),
         cmocka_unit_test(test_credentials_are_available_only_to_their_owners),
     };
 
