@@ -115,7 +115,7 @@ def a_hung_daemon_loses_nothing(cluster):
     first.start()
     for bank in cluster.banks:
         await_commits(bank)
-        expect("the starts of " + bank.name, len(bank.writers), 1)
+        expect(f"the starts of {bank.name}, after\n{cluster.peers[1].kith('events')}{first.kith('events')}", len(bank.writers), 1)
         expect("incidents", cluster.await_protected(bank.name)["lost_writes"], [])
     expect("closed connections", list(filter(is_closed, cluster.connections.values())), [])
 
