@@ -113,7 +113,8 @@ class ProcessTable:
                               json.loads(read_proc(pid, "root/app/release.json") or "{}").get("number", 0),
                               read_proc(pid, "root/etc/app.conf").decode())
         if (drilled := self.drilled) and variables.get("APP_ROLE") == drilled.role:
-            container.is_scratch = mounted_volumes(pid).isdisjoint(mounted_volumes(drilled.pid))
+            own, real = mounted_volumes(pid), mounted_volumes(drilled.pid)
+            container.is_scratch = bool(own and real) and own.isdisjoint(real)
         # A backend of PostgreSQL has the command line of its parent for a moment.
         if "APP_ROLE" in variables and parents and parents[0] not in self.seen and is_main_process(pid):
             self.seen[pid] = container

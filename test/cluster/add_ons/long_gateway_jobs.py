@@ -207,7 +207,7 @@ def a_stopped_worker_returns_its_job(lab: GatewayLab) -> None:
 
 def a_service_is_created_twice(lab: GatewayLab) -> None:
     """The bus starts although two hosts have each created the same service with `messages`, as gateways do with kith-bus."""
-    path = pathlib.Path(lab.folder, "twice.yaml")
+    path = pathlib.Path(lab.directory, "twice.yaml")
     path.write_text("service: twice\nrun: {exec: [sleep, '1000']}\nmessages: {publish: [orders.new]}\n")
     lab.hosts.silence(3)
     for peer in lab.peers[0], lab.peers[2]:
@@ -223,8 +223,8 @@ def a_service_is_created_twice(lab: GatewayLab) -> None:
 def stranded_jobs_are_settled(lab: GatewayLab) -> None:
     """A power failure can keep the acknowledgements of jobs and undo their removal. Only one without a result runs again."""
     web = lab.client("shop-web")
-    [messages] = pathlib.Path(lab.folder).glob("**/streams/shop:work/msgs")
-    saved = pathlib.Path(lab.folder, "saved-msgs")
+    [messages] = pathlib.Path(lab.directory).glob("**/streams/shop:work/msgs")
+    saved = pathlib.Path(lab.directory, "saved-msgs")
 
     def count_stored() -> Any:
         return describe(lab, "shop:work", "messages")[0]
