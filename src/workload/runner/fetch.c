@@ -102,7 +102,7 @@ static int run_kith_image(char *const argv[], int signals, fetch_progress_fn *on
         close(f.output_fd);
         status = spawn_wait(pid);
     }
-    if (status == 0)
+    if (status == 0 && !f.cancelled) /* the signal may arrive as kith-image exits */
         return 0;
     snprintf(why, why_size, "%s",
              f.cancelled      ? "cancelled while its image or artifact was being fetched"

@@ -294,12 +294,32 @@ static int open_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* The lease may have expired while the image was fetched. Returns as child_start(). */
-static int await_lease(struct run *r, char *why, size_t why_size)
+/* Consumes kithd's pending signals. Without a program to deliver them to, each one means stop. */
+static bool is_start_cancelled(struct run *r)
 {
-    if (!r->intent.lease_freezes || run_lease_await(&r->lease, r->dir))
+    siginfo_t info;
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGRTMIN);
+    while (sigtimedwait(&set, &info, &(struct timespec){0}) == SIGRTMIN) {
+        if (info.si_value.sival_int != RUNFILES_CHANGED)
+            return true;
+        on_config_changed(r);
+    }
+    return false;
+}
+
+/* The preparations take long enough for the lease to expire, or for kithd to cancel the start. A database that is
+ * killed while it initialises may never start again. Returns as child_start(). */
+static int await_clearance(struct run *r, char *why, size_t why_size)
+{
+    if (r->intent.lease_freezes && !run_lease_await(&r->lease, r->dir))
+        snprintf(why, why_size,
+                 "its host's lease has expired: a majority of the voters must renew it");
+    else if (is_start_cancelled(r))
+        snprintf(why, why_size, "cancelled before its process had started");
+    else
         return 0;
-    snprintf(why, why_size, "its host's lease has expired: a majority of the voters must renew it");
     return CHILD_HOST_ERROR;
 }
 
@@ -308,7 +328,7 @@ static int run_before_start(struct run *r, char *why, size_t why_size)
 {
     const struct hook_spec *hook = &r->intent.before_start;
     uint32_t before_stop_n = r->intent.before_stop.argv_n;
-    int rc = await_lease(r, why, why_size);
+    int rc = await_clearance(r, why, why_size);
     if (rc != 0 || hook->argv_n == 0)
         return rc;
     struct run_intent intent = hook_make_intent(&r->intent, hook, bundle_of(r), &r->mem);
@@ -329,7 +349,7 @@ static int run_before_start(struct run *r, char *why, size_t why_size)
     bool stop_requested = r->stopper.signal != 0;
     r->stopper = (struct stopper){.stop = r->intent.stop};
     if (r->status == 0 && !stop_requested)
-        return await_lease(r, why, why_size);
+        return await_clearance(r, why, why_size);
     if (r->status < 0 && clock_now_us() >= until_us)
         snprintf(why, why_size, "before_start was killed: it took longer than %u ms",
                  hook->timeout_ms);
