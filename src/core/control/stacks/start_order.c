@@ -99,6 +99,25 @@ bool start_order_awaits_conversion(const struct catalog *c, const struct service
     return false;
 }
 
+/* Whether the row of an instance shows that it has run. `version` NULL: any, since the last restart command. */
+static bool has_started(const struct service *s, const struct ulid *version)
+{
+    struct arena mem = {0};
+    const struct instance *i;
+    bool started = false;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (started || (version && !ulid_equal(instance_spec(i), version)))
+            continue;
+        const struct instance_row *row = instance_decode(i, &mem);
+
+        started = row->started_ms && !row->waiting_for_n &&
+                  (version || row->restart_stamp == s->row.restart_stamp);
+    }
+    arena_deinit(&mem);
+    return started;
+}
+
 /* Whether the release of the migration is about to replace or remove the version, which it has never seen. */
 static bool has_lost_to(const struct catalog *c, const struct service *s,
                         const struct service *migration, struct arena *mem)
@@ -115,6 +134,22 @@ static bool has_lost_to(const struct catalog *c, const struct service *s,
                    !ulid_equal(&e->previous_version, &applied)));
 }
 
+/* Whether an automatic rollback has selected a version of an unfinished release, which has never run. That happens if
+ * concurrent deploys have both created the service, and lasts until the open release is reverted. */
+static bool is_untried_fallback(const struct catalog *c, const struct service *s,
+                                uint64_t awaited_release, struct arena *mem)
+{
+    struct ulid applied = service_applied_version(s);
+
+    if (s->has_verdict || ulid_equal(&applied, &s->row.spec) || has_started(s, &s->row.spec))
+        return false;
+    struct bytes stack = target_spec(c, s)->stack.name;
+    const struct release_row *newest = release_read_newest(c->state, stack, mem);
+    const struct release_row *live = release_read_live(c->state, stack, mem);
+
+    return live && release_is_open(newest) && awaited_release > live->order;
+}
+
 /* Rows arrive in any order, so a version may be here before the migration that was deployed with it. After
  * concurrent deploys, that migration may never arrive. */
 static bool needs_other_migration(const struct catalog *c, const struct service_spec *spec,
@@ -128,7 +163,8 @@ static bool needs_other_migration(const struct catalog *c, const struct service_
         s && service_has_spec(s) &&
         !spec_row_decode(&row, content_value(s->contents[1]), &mem, &err) && row.awaited_release &&
         row.awaited_release != migration->row.migrates_for &&
-        (row.awaited_release > migration->row.migrates_for || has_lost_to(c, s, migration, &mem));
+        (row.awaited_release > migration->row.migrates_for || has_lost_to(c, s, migration, &mem) ||
+         is_untried_fallback(c, s, row.awaited_release, &mem));
 
     arena_deinit(&mem);
     return needs;
@@ -237,25 +273,6 @@ bool start_order_awaits_migration(const struct catalog *c, const struct service 
     }
     arena_deinit(&mem);
     return awaits;
-}
-
-/* Whether the row of an instance shows that it has run. `version` NULL: any, since the last restart command. */
-static bool has_started(const struct service *s, const struct ulid *version)
-{
-    struct arena mem = {0};
-    const struct instance *i;
-    bool started = false;
-
-    INSTANCES_FOREACH (i, service_instances(s)) {
-        if (started || (version && !ulid_equal(instance_spec(i), version)))
-            continue;
-        const struct instance_row *row = instance_decode(i, &mem);
-
-        started = row->started_ms && !row->waiting_for_n &&
-                  (version || row->restart_stamp == s->row.restart_stamp);
-    }
-    arena_deinit(&mem);
-    return started;
 }
 
 /* Rows of instances expire, so verdicts count too. The first version gets none. */
