@@ -281,9 +281,9 @@ def main():
         with open(conf, "w", encoding="utf-8") as f:
             f.write("messages: [mqtt, websocket]\n")
         cluster.peers[0].start("--config", conf)
-        return story(*on(cluster, it_runs_on_one_host, a_worker_takes_all_jobs, devices_and_browsers_speak, a_cache_is_shared,
+        return story(*on(cluster, it_runs_on_one_host, a_worker_takes_all_jobs, devices_and_browsers_speak,
                          mistakes_are_named, a_retry_stops_at_a_full_queue, workers_share_a_queue, others_pay_nothing,
-                         nothing_is_sent_to_what_is_being_saved, one_server_becomes_three))
+                         nothing_is_sent_to_what_is_being_saved, one_server_becomes_three, a_cache_is_shared))
 
 
 if __name__ == "__main__":
