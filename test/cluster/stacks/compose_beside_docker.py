@@ -45,8 +45,8 @@ BY_DESIGN = {
     "secrets: db mount /etc/app.conf": "a config is a read-only mount, also if it has `content`",
     "one-shot: app calls migrate": "a service keeps its name and address while it has no instance",
     "port-replicas: web replicas": "replicas share a published port",
-    **{name + ": * restarted file /by-*": "a restart starts a new container first, so that a published port keeps answering"
-       for name in ("name-in-image", "override", "port-*")},
+    "secrets: db mode /run/secrets/word": "a secret has the specification's default mode, and not that of its file",
+    "*: * restarted file /by-*": "without a writable volume, a restart starts a new container first, so that it keeps answering",
 }
 
 # Files that Kith refuses, and the key that the refusal has to name.
@@ -55,7 +55,8 @@ REFUSED = {"build": "build", "build-with-image": "build", "include": "build", "d
 
 # What the first line of each file says, as observations on Kith.
 SUBJECTS = {
-    "bind-absent": {"db mount /var/lib/db": "rw", "db restarted file /var/lib/db/by-db": "start~start~"},
+    "bind-absent": {"db mount /var/lib/db": "rw", "db restarted file /var/lib/db/by-db": "start~start~",
+                    "db restarted file /by-db": "start~start~"},
     "boolean-case": {"app mount /data": "ro", "app file /data/by-app": None},
     "capabilities": {"tunnel makes a link": "yes", "tunnel device /dev/net/tun": "present", "tunnel sysctl net.ipv4.ip_forward": "1"},
     "check-of-image": {"app starts after db": "healthy"},
@@ -91,7 +92,8 @@ SUBJECTS = {
     "port-twice-by-default": {"app calls cache:6379": "cache:6379", "app calls queue:6379": "queue:6379"},
     "privileged": {"agent makes a link": "yes", "web makes a link": "no"},
     "profiles": {"mail starts": "1"},
-    "secrets": {"db file /run/secrets/word": "example~", "db file /etc/app.conf": "level = 3~"},
+    "secrets": {"db file /run/secrets/word": "example~", "db file /etc/app.conf": "level = 3~",
+                "db mode /run/secrets/word": "-r--r--r-- 0:0"},
     "tmpfs-shm-ulimits": {"db file system /run": "tmpfs", "db mount /": "ro", "db size /dev/shm": str(256 << 20),
                           "db limit open files": "{0} {0} files"},
     "volume-external": {"app file /old/kept": "old data", "app file /photos/kept": "old data"},
@@ -394,6 +396,13 @@ def control(sides):
     expect("differences that were not noticed", wanted - set(different), set())
 
 
+def stop_first_keeps_the_layer(sides):
+    """With `order: stop-first`, a restart keeps the writable layer, as Docker's does."""
+    order = {"read_only: True}]": "read_only: True}]\n    deploy: {update_config: {order: stop-first}}"}
+    ours, different = differences(sides, "boolean-case", "stop-first", order)
+    expect("the file in the layer, and differences", (ours["app restarted file /by-app"], different), ("start~start~", {}))
+
+
 def publish_images(cluster, sides, stack):
     probe = pathlib.Path(__file__).with_name("compose_probe.sh").read_text()
     files = {"probe": None, "probe/cgi-bin": None, "run": None}
@@ -465,6 +474,7 @@ def main():
         stack.enter_context(engine)
         cluster.start().wait_alive(60)
         steps = {name: step(refused if name in REFUSED else same, sides, name) for name in names}
+        steps["stop-first"] = functools.partial(stop_first_keeps_the_layer, sides)
         steps["control"] = functools.partial(control, sides)
         return story(*[steps[name] for name in sys.argv[1:] or steps])
 
