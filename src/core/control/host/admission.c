@@ -10,7 +10,33 @@ bool admission_is_reserving(const struct local_instance *i, const struct local_i
     return i != except && i->spec && (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING);
 }
 
+/* The startable version's rules apply, even if the process runs an earlier version. */
+static const struct service_spec *current_spec(const struct catalog *c,
+                                               const struct local_instance *i)
+{
+    const struct service *s = catalog_get(c, &i->service);
+
+    return s && service_has_spec(s) ? startable_spec(c, s) : i->spec;
+}
+
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+struct resources admission_reservation_of(const struct catalog *c, const struct local_instance *i)
+{
+    struct resources held = i->spec->resources;
+    const struct resources *current = &current_spec(c, i)->resources;
+
+    held.cpu_millis = lesser(held.cpu_millis, current->cpu_millis);
+    held.memory_bytes = lesser(held.memory_bytes, current->memory_bytes);
+    held.disk_bytes = lesser(held.disk_bytes, current->disk_bytes);
+    return held;
+}
+
 struct resources admission_sum_reserved(const struct local_instances *locals,
+                                        const struct catalog *c,
                                         const struct local_instance *except)
 {
     struct resources used = {0};
@@ -20,9 +46,11 @@ struct resources admission_sum_reserved(const struct local_instances *locals,
     {
         if (!admission_is_reserving(i, except))
             continue;
-        used.cpu_millis += i->spec->resources.cpu_millis;
-        used.memory_bytes += i->spec->resources.memory_bytes;
-        used.disk_bytes += i->spec->resources.disk_bytes;
+        struct resources held = admission_reservation_of(c, i);
+
+        used.cpu_millis += held.cpu_millis;
+        used.memory_bytes += held.memory_bytes;
+        used.disk_bytes += held.disk_bytes;
     }
     return used;
 }
@@ -62,15 +90,6 @@ bool admission_assign_devices(const struct local_instances *locals, const struct
     return false;
 }
 
-/* The startable version's rules apply, even if the process runs an earlier version. */
-static const struct service_spec *current_spec(const struct catalog *c,
-                                               const struct local_instance *i)
-{
-    const struct service *s = catalog_get(c, &i->service);
-
-    return s && service_has_spec(s) ? startable_spec(c, s) : i->spec;
-}
-
 bool admission_affinity_ok(const struct local_instances *locals, const struct context *c,
                            struct local_instance *i)
 {
@@ -95,7 +114,7 @@ bool admission_affinity_ok(const struct local_instances *locals, const struct co
 bool admission_admit(const struct local_instances *locals, const struct context *c,
                      struct local_instance *i)
 {
-    const struct resources used = admission_sum_reserved(locals, i),
+    const struct resources used = admission_sum_reserved(locals, &c->catalog, i),
                            *requested = &i->spec->resources;
     const struct {
         const char *what;

@@ -6,11 +6,16 @@
  */
 #include "core/control/host/local_instance.h"
 
+struct catalog;
 struct context;
 
 /* Whether the instance reserves resources on this host. False for `except`. */
 bool admission_is_reserving(const struct local_instance *i, const struct local_instance *except);
+/* A lowered request counts at once, as it does for the scheduler. Otherwise the host would refuse the very replacement
+ * that frees the difference. */
+struct resources admission_reservation_of(const struct catalog *c, const struct local_instance *i);
 struct resources admission_sum_reserved(const struct local_instances *locals,
+                                        const struct catalog *c,
                                         const struct local_instance *except);
 
 /* Whether anti-affinity (place.not_with) allows the instance here. Priority does not override this. */

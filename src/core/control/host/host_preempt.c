@@ -32,10 +32,11 @@ static struct preempt_candidate *list_candidates(const struct local_instances *l
         if (admission_is_reserving(other, i) && stoppable && !other->scheduled_run_ms &&
             other->spec->priority < i->spec->priority &&
             !affinity_group_has(c, &group, other->spec->name))
-            all[(*ret_n)++] = (struct preempt_candidate){.id = other->id,
-                                                         .priority = other->spec->priority,
-                                                         .stateful = spec_is_stateful(other->spec),
-                                                         .uses = other->spec->resources};
+            all[(*ret_n)++] =
+                (struct preempt_candidate){.id = other->id,
+                                           .priority = other->spec->priority,
+                                           .stateful = spec_is_stateful(other->spec),
+                                           .uses = admission_reservation_of(c, other)};
     }
     return all;
 }
@@ -63,7 +64,7 @@ bool host_preempt_begin(struct local_instances *locals, struct context *c, struc
                         struct local_instance *i)
 {
     const struct placement *p = local_own_placement(c, i);
-    struct resources used = admission_sum_reserved(locals, i);
+    struct resources used = admission_sum_reserved(locals, &c->catalog, i);
     struct resources shortfall = preempt_shortfall(&c->allocatable, &used, &i->spec->resources);
     struct arena mem = {0};
     uint32_t n;

@@ -293,6 +293,26 @@ static void test_single_instance_restarts_if_two_cannot_coexist(void **state)
     world_free(w);
 }
 
+/* Two of the new version fit on the host, but not one beside the old version's request. */
+static void test_a_lowered_request_does_not_block_its_update(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec spec = world_mode("api", 1, "one");
+
+    w->nodes[0].capacity.memory_bytes = 1000;
+    world_crash(w, 0);
+    world_restart(w, 0);
+    spec.resources.memory_bytes = 600;
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_healthy(w, 0, "api") == 1, 10 * KITH_SEC);
+    spec.env = world_mode("api", 1, "two").env;
+    spec.resources.memory_bytes = 450;
+    world_apply(w, 0, &spec, 1);
+    until_with_at_least(w, 1, "api", all_have(w, "api", "MODE=two"));
+    world_free(w);
+}
+
 static void test_unhealthy_slot_does_not_block_the_rollout(void **state)
 {
     (void)state;
@@ -687,6 +707,7 @@ int main(void)
         cmocka_unit_test(test_bad_version_affects_only_one_instance),
         cmocka_unit_test(test_single_instance_stops_once_its_successor_is_healthy),
         cmocka_unit_test(test_single_instance_restarts_if_two_cannot_coexist),
+        cmocka_unit_test(test_a_lowered_request_does_not_block_its_update),
         cmocka_unit_test(test_unhealthy_slot_does_not_block_the_rollout),
         cmocka_unit_test(test_endpoints_that_are_absent_for_a_moment_change_nothing),
         cmocka_unit_test(test_endpoint_change_can_send_a_signal_or_be_ignored),

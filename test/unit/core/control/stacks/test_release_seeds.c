@@ -450,9 +450,9 @@ static void run_seeds(void **state)
 }
 #else
 /* Seeds that have found a fault. */
-static const uint64_t regressions[] = {3379,  3469,  4569,     4930,     5539,      7029,  7503,
-                                       8139,  10219, 13224,    13453,    30227,     32944, 33949,
-                                       39549, 53424, 71735927, 71736826, 1052793000};
+static const uint64_t regressions[] = {
+    3379,  3469,  4569,  4930,  5539,  7029,  7503,     8139,     10219,     13224,
+    13453, 30227, 32944, 33949, 39549, 53424, 71735927, 71736826, 888294897, 1052793000};
 
 static void run_seeds(void **state)
 {
