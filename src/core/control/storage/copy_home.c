@@ -325,7 +325,8 @@ enum standby_health {
     STANDBY_CURRENT
 };
 
-/* A standby that reboots, or fails once, is not replaced while its copy could still be promoted. */
+/* A standby that reboots, or fails once, is not replaced while its copy could still be promoted. The copy of an
+ * unchanged volume stays current, so there the duration of the absence counts. */
 static enum standby_health classify_standby(const struct set_ctx *ctx,
                                             const struct volume_pool *pool, const struct ulid *node)
 {
@@ -333,12 +334,18 @@ static enum standby_health classify_standby(const struct set_ctx *ctx,
     const struct member *m = members_get(c->catalog.members, node);
     struct copy_row row = read_row(ctx, node);
     uint64_t age_ms = copy_age_ms(&row.snapshot, ctx->now_ms);
-    bool recent = ulid_equal(&row.snapshot.generation, &pool->generation) &&
-                  age_ms <= pool->policy.max_loss_ms;
 
     if (!m || m->forgotten)
         return STANDBY_GONE;
-    if (!node_is_alive(&c->catalog, node))
+    bool is_down = !node_is_alive(&c->catalog, node);
+    int64_t down_ms = is_down ? ctx->now_ms - m->changed_wall_us / KITH_MS : 0;
+
+    if (down_ms > 0 && (uint64_t)down_ms > age_ms)
+        age_ms = (uint64_t)down_ms;
+    bool recent = ulid_equal(&row.snapshot.generation, &pool->generation) &&
+                  age_ms <= pool->policy.max_loss_ms;
+
+    if (is_down)
         return recent                                   ? STANDBY_USABLE
                : age_ms < COPY_ABSENT_MAX_AGE / KITH_MS ? STANDBY_ABSENT
                                                         : STANDBY_GONE;

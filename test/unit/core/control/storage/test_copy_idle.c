@@ -105,6 +105,21 @@ static void test_a_copy_that_lacks_one_write_ages(void **state)
     cluster_free(s.w);
 }
 
+/* Its copy stays current, but protects nothing. A short absence, as in a reboot, causes no transfer. */
+static void test_a_dead_standby_is_replaced(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    cluster_power_off(s.w, s.standby);
+    world_pass(s.w, CLUSTER_MAX_LOSS / 2);
+    assert_false(copy_is_standby(cluster_volume(s.w, s.home, "aa"), &s.w->nodes[s.third].id));
+    world_pass(s.w, CLUSTER_MAX_LOSS);
+    assert_true(copy_is_standby(cluster_volume(s.w, s.home, "aa"), &s.w->nodes[s.third].id));
+    assert_int_equal(cluster_info(s.w, s.third, "aa")->problem.len, 0);
+    cluster_free(s.w);
+}
+
 static void test_a_comparison_that_fails_or_hangs_leads_to_a_pass(void **state)
 {
     (void)state;
@@ -215,6 +230,7 @@ int main(void)
         cmocka_unit_test(test_an_unchanged_copy_is_current_and_takes_over),
         cmocka_unit_test(test_a_copy_keeps_its_time_until_the_next_one_arrives),
         cmocka_unit_test(test_a_copy_that_lacks_one_write_ages),
+        cmocka_unit_test(test_a_dead_standby_is_replaced),
         cmocka_unit_test(test_a_comparison_that_fails_or_hangs_leads_to_a_pass),
         cmocka_unit_test(test_passes_continue_while_a_host_has_an_older_version),
         cmocka_unit_test(test_passes_continue_while_the_clock_of_the_home_is_ahead),
