@@ -160,7 +160,7 @@ def hosts_are_upgraded_in_turn(shop):
 def the_same_file_changes_nothing(shop):
     """The new version deploys the unchanged Compose file without a restart."""
     processes = shop.processes()
-    expect("the last line", shop.deploy("sealed").splitlines()[-1], "web: http://%s/" % NAME)
+    expect("the last line", shop.deploy("sealed").splitlines()[-1], "web: https://%s/" % NAME)
     expect_in("a file, by container_name", "after-", shop.run("exec", "store", "--", "cat", "/rows/row"))
     expect("the processes", shop.processes(), processes)
 

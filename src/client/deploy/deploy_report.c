@@ -1,6 +1,7 @@
 #include "client/deploy/deploy_report.h"
 
 #include "core/control/catalog/volumes.h"
+#include "core/wire/gen/https.h"
 #include "core/wire/gen/ingress.h"
 #include "core/wire/ingress_names.h"
 #include "lib/base/name_syntax.h"
@@ -139,22 +140,38 @@ static void print_ingress_problems(struct connection *conn)
         kith_progress("warning: " BYTES_FMT, BYTES_ARG(ingress->problems[i]));
 }
 
-/* The scheme is http, because that works both before and after a name has its certificate. */
+/* Until a name has its certificate, only http works. */
+static const char *choose_scheme(const struct certificate_list *all, struct bytes name)
+{
+    for (uint32_t k = 0; all && k < all->certificates_n; k++) {
+        if (bytes_equal(all->certificates[k].name, name) &&
+            bytes_equal_str(all->certificates[k].state, "valid"))
+            return "https";
+    }
+    return "http";
+}
+
 void deploy_report_urls(struct connection *conn, const struct service_spec *specs, uint32_t n)
 {
+    const struct certificate_list *certificates = NULL;
     bool printed = false;
 
     for (uint32_t i = 0; i < n; i++) {
         for (uint32_t k = 0; k < ingress_names_count(&specs[i].mesh); k++) {
             struct route_spec route =
                 ingress_routes_get(&specs[i].mesh, ingress_names_route(&specs[i].mesh, k));
+            struct bytes name = ingress_names_get(&specs[i].mesh, k).host;
 
-            if (!printed)
+            if (!printed) {
                 kith_progress("`kith certs` shows whether these names resolve and have HTTPS:");
+                certificates =
+                    connection_query(conn, WIRE_GET_CERTIFICATES, &(struct get_certificates){0},
+                                     WIRE_CERTIFICATE_LIST, CONN_TIMEOUT_MS);
+            }
             printed = true;
-            kith_progress(
-                BYTES_FMT ": http://" BYTES_FMT BYTES_FMT, BYTES_ARG(specs[i].stack.service),
-                BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host), BYTES_ARG(route.path));
+            kith_progress(BYTES_FMT ": %s://" BYTES_FMT BYTES_FMT,
+                          BYTES_ARG(specs[i].stack.service), choose_scheme(certificates, name),
+                          BYTES_ARG(name), BYTES_ARG(route.path));
         }
     }
     if (printed)
