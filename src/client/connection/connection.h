@@ -104,6 +104,9 @@ int connection_timeout_ms(const struct connection *conn, int default_ms);
 struct conn_result connection_try(struct connection *conn, enum wire_kind kind, const void *request,
                                   int timeout_ms);
 
+/* Prints why an attempt has not yielded the expected response. Returns the exit status. */
+int connection_report_failure(struct connection *conn, const struct conn_result *res);
+
 /* Like connection_try(), but returns the response if it has the expected kind, and otherwise NULL. */
 const void *connection_query(struct connection *conn, enum wire_kind kind, const void *request,
                              enum wire_kind expected, int timeout_ms);

@@ -121,7 +121,7 @@ static const char *find_position(const struct connection *conn, struct bytes ref
     return "";
 }
 
-static int report_failure(struct connection *conn, const struct conn_result *res)
+int connection_report_failure(struct connection *conn, const struct conn_result *res)
 {
     const struct failed *f = res->response;
     const char *why = arena_str(conn->mem, bytes_str(kith_client_why(conn->client)));
@@ -187,7 +187,7 @@ const void *connection_request_long(struct connection *conn, enum wire_kind kind
     conn->change_accepted |= res.result == KITH_CLIENT_OK && res.kind == WIRE_CHANGED;
     if (res.result == KITH_CLIENT_OK && res.kind == expected)
         return res.response;
-    *ret_status = report_failure(conn, &res);
+    *ret_status = connection_report_failure(conn, &res);
     return NULL;
 }
 

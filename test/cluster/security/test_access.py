@@ -203,6 +203,8 @@ def wrong_tokens_are_told_apart_at_each_door(cluster):
         expect_not_in(says + ", at the dashboard", "Set-Cookie", ask(peer, "POST", "/ui/session", body=token)[1])
         status, said = kith(cluster, peer.socket, token, "services")
         expect(f"{says}, by kith: {said}", (status, says in said), (1, True))
+        status, said = kith(cluster, peer.socket, token, "status")
+        expect(f"{says}, by kith status: {said}", (status, says in said), (1, True))
 
 
 def all_programs_ask_with_the_token(cluster):
@@ -227,6 +229,9 @@ def lists_are_filtered_and_say_so(cluster):
             status, headers, text = ask(peer, "GET", path, who)
             said = "X-Consul-Results-Filtered-By-ACLs" in headers or "X-Kith-Filtered" in headers
             expect(f"{path}, with a token: {bool(who)}", (status, hidden in text, said), (200, not who, bool(who)))
+    status, said = kith(cluster, peer.addr, token, "status")
+    expect("kith status without a permission on the agent: " + said, (status, "1 without problems" in said, "skipped" in said),
+           (0, True, True))
     expect("by kith", [s["name"] for s in json.loads(kith(cluster, peer.addr, token, "services", "-o", "json")[1])], ["shop"])
     status, _, text = ask(peer, "GET", "/v1/kv/shop/pay", token)
     accessor = json.loads(ask(peer, "GET", "/api/v1/whoami", token)[2])["accessor"]

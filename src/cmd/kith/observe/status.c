@@ -42,18 +42,30 @@ static void run_check(struct kith *k, struct findings *f, const struct cluster_c
             f, check, !reply.result && reply.kind == WIRE_FAILED ? reply.response : NULL);
 }
 
+/* The host's information tells which checks it supports, but needs a permission that a team's role may lack. */
 int kith_status(struct kith *k)
 {
     struct findings f = {0};
-    int status;
-    const struct info *info =
-        cli_request(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
+    struct conn_result reply = cli_request_once(k, WIRE_GET_INFO, &(struct get_info){0},
+                                                cli_timeout_ms(k, CONN_TIMEOUT_MS));
+    const struct failed *refusal = reply.kind == WIRE_FAILED ? reply.response : NULL;
+    const struct info *info = reply.kind == WIRE_INFO ? reply.response : NULL;
+    int status = KITH_DONE;
 
-    if (!info)
+    if (reply.result)
+        return connection_report_failure(&k->conn, &reply);
+    if (refusal && refusal->code == FAIL_CODE_NOT_ALLOWED) /* fails too if the token is invalid */
+        cli_request(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+    else if (!info)
+        info = cli_request(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
+    if (status != KITH_DONE)
         return status;
-    for (size_t i = 0; i < cluster_checks_n; i++) {
-        if (cluster_check_is_supported(&cluster_checks[i], info))
-            run_check(k, &f, &cluster_checks[i]);
+    for (const struct cluster_check *c = cluster_checks; c < cluster_checks + cluster_checks_n;
+         c++) {
+        if (!info && c->required_counter)
+            cluster_check_add_failure(&f, c, refusal);
+        else if (!info || cluster_check_is_supported(c, info))
+            run_check(k, &f, c);
     }
     return print_findings(k, &f);
 }
