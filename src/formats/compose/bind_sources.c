@@ -5,9 +5,13 @@
 #include "lib/base/volume_names.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
-#define NAME_PART_MAX 100 /* of a path within a volume's name */
+#define NAME_PART_MAX    100 /* of a path within a volume's name */
+#define HASH_SUFFIX_LEN  10  /* two dots and eight digits */
+#define FILE_SUFFIX      "..file"
+#define GUESSED_DOTS_MAX 8u
 
 enum compose_file_type bind_sources_type(const struct translation *t, const char *path)
 {
@@ -26,20 +30,78 @@ const struct service_spec *deployed_mounts_find(const struct deployed_mounts *de
 
 /* ---- names ---- */
 
+static uint32_t hash_path(const char *path)
+{
+    uint32_t hash = 2166136261u; /* FNV-1a */
+
+    for (; *path; path++)
+        hash = (hash ^ (uint8_t)*path) * 16777619u;
+    return hash;
+}
+
+static char name_character(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || c == '-' ? c : '.';
+}
+
 const char *bind_sources_name(struct arena *mem, const char *path)
 {
-    char *name = arena_str(mem, bytes_str(path + strspn(path, "/")));
-    uint32_t hash = 2166136261u; /* FNV-1a */
+    const char *relative = path + strspn(path, "/");
+    char *name = arena_str(mem, bytes_str(relative));
     bool ambiguous = strlen(name) > NAME_PART_MAX;
 
     for (char *p = name; *p; p++) {
-        hash = (hash ^ (uint8_t)*p) * 16777619u;
-        if (isalnum((unsigned char)*p) || *p == '_' || *p == '-')
-            continue;
-        ambiguous |= *p != '/';
-        *p = '.';
+        ambiguous |= name_character(*p) == '.' && *p != '/';
+        *p = name_character(*p);
     }
-    return ambiguous ? arena_printf(mem, "%.*s..%08x", NAME_PART_MAX, name, hash) : name;
+    return ambiguous ? arena_printf(mem, "%.*s..%08x", NAME_PART_MAX, name, hash_path(relative))
+                     : name;
+}
+
+/* Tries the usual characters in place of each dot of `rest`, which is the end of `path`, until `path` has the hash. */
+static bool guess_dots(char *path, char *rest, uint32_t hash, unsigned guesses_left)
+{
+    char *dot = strchr(rest, '.');
+
+    if (!dot)
+        return hash_path(path) == hash;
+    for (const char *c = "/ ."; *c && guesses_left; c++) {
+        *dot = *c;
+        if (guess_dots(path, dot + 1, hash, guesses_left - 1))
+            return true;
+    }
+    return false;
+}
+
+/* The inverse of bind_sources_name() for a path that begins with `start`, which ends with a slash or is empty. Returns
+ * the rest of the path, "" if the name does not tell it, or NULL if the path is elsewhere. */
+static const char *path_of_name(struct arena *mem, const char *name, const char *start)
+{
+    size_t len = strlen(name), start_len = strlen(start);
+    const char *suffix = name + (len > HASH_SUFFIX_LEN ? len - HASH_SUFFIX_LEN : 0);
+    bool has_hash = strncmp(suffix, "..", 2) == 0 &&
+                    strspn(suffix + 2, "0123456789abcdef") == HASH_SUFFIX_LEN - 2;
+    char *path = arena_str(mem, bytes_of(name, has_hash ? (size_t)(suffix - name) : len));
+
+    for (size_t k = 0; k < start_len; k++) {
+        if (path[k] != name_character(start[k]))
+            return NULL;
+        path[k] = start[k];
+    }
+    if (has_hash) {
+        char *separator =
+            path + (start_len ? start_len - 1 : 0); /* `data.old` is not below `data` */
+
+        if (start_len)
+            *separator = '.';
+        if (!guess_dots(path, separator, (uint32_t)strtoul(suffix + 2, NULL, 16), GUESSED_DOTS_MAX))
+            return "";
+        return !start_len || *separator == '/' ? path + start_len : NULL;
+    }
+    for (char *dot = path + start_len; (dot = strchr(dot, '.')) != NULL;)
+        *dot = '/';
+    return !strstr(name, "..") && strcmp(bind_sources_name(mem, path), name) == 0 ? path + start_len
+                                                                                  : NULL;
 }
 
 /* Returns `path` relative to `directory`, or NULL if it is not within that directory. */
@@ -52,28 +114,44 @@ static const char *relative_to(const char *directory, const char *path)
     return path + len + (path[len] == '/');
 }
 
-/* Returns the volume name for a local directory. It does not depend on where the project is checked out. */
-static const char *directory_volume_name(const struct translation *t, const char *path,
-                                         enum tree_base base)
+/* A local path in the terms of a volume's name, which does not depend on where the project is checked out. */
+struct anchored_path {
+    const char *anchor; /* with the project's name */
+    const char *rest;
+    bool is_home;
+};
+
+static struct anchored_path anchor_path(const struct translation *t, const char *path,
+                                        enum tree_base base)
 {
     const char *home = base == TREE_HOME ? interpolate_lookup(&t->project->scope, "HOME") : NULL;
-    const char *from = t->project->directory, *rest;
+    const char *from = t->project->directory, *name = t->project->name, *rest;
     unsigned up = 0;
 
     if (home && (rest = relative_to(home, path)) != NULL)
-        return arena_printf(t->mem, "%s_home.%s", t->project->name,
-                            bind_sources_name(t->mem, rest));
+        return (struct anchored_path){arena_printf(t->mem, "%s_home", name), rest,
+                                      /* is_home= */ true};
     for (; (rest = relative_to(from, path)) == NULL; up++)
         from = scalars_directory_of(t->mem, from);
-    return arena_printf(t->mem, "%s_%s%s%s", t->project->name,
-                        up ? arena_printf(t->mem, "up%u", up) : "dir", *rest ? "." : "",
-                        bind_sources_name(t->mem, rest));
+    return (struct anchored_path){.anchor = up ? arena_printf(t->mem, "%s_up%u", name, up)
+                                               : arena_printf(t->mem, "%s_dir", name),
+                                  .rest = rest};
+}
+
+static const char *directory_volume_name(const struct translation *t, const char *path,
+                                         enum tree_base base)
+{
+    struct anchored_path p = anchor_path(t, path, base);
+
+    return arena_printf(t->mem, "%s%s%s", p.anchor, *p.rest || p.is_home ? "." : "",
+                        bind_sources_name(t->mem, p.rest));
 }
 
 /* The suffix sets it apart from the volume that the path had while it was absent, which is a directory. */
 static const char *file_volume_name(const struct translation *t, const struct tree *source)
 {
-    return arena_printf(t->mem, "%s..file", directory_volume_name(t, source->text, source->base));
+    return arena_printf(t->mem, "%s" FILE_SUFFIX,
+                        directory_volume_name(t, source->text, source->base));
 }
 
 /* Returns the volume that `root` would have, which is the source itself or a directory above it. */
@@ -228,23 +306,53 @@ static void add_below(const struct translation *t, struct tree *below, const str
     tree_set(t->c, below, path, inner);
 }
 
-const struct tree *bind_sources_below(const struct translation *t, const struct tree *source)
+/* Returns as path_of_name(), for the volume's path relative to `source`. */
+static const char *path_of_volume(const struct translation *t, const struct tree *source,
+                                  const char *volume)
+{
+    struct anchored_path p = anchor_path(t, source->text, source->base);
+    const char *prefix = arena_printf(t->mem, "%s.", p.anchor);
+    struct bytes name = bytes_str(volume);
+
+    if (!bytes_starts(name, bytes_str(prefix)) || strstr(volume, ".old-") ||
+        strcmp(volume, directory_volume_name(t, source->text, source->base)) == 0)
+        return NULL;
+    name = bytes_str(volume + strlen(prefix));
+    if (name.len > strlen(FILE_SUFFIX) &&
+        strcmp(volume + strlen(volume) - strlen(FILE_SUFFIX), FILE_SUFFIX) == 0)
+        name.len -= strlen(FILE_SUFFIX);
+    return path_of_name(t->mem, arena_str(t->mem, name),
+                        *p.rest ? arena_printf(t->mem, "%s/", p.rest) : "");
+}
+
+static bool is_named_by_file(const struct translation *t, const char *volume)
+{
+    const struct tree *item;
+
+    TREE_EACH (item, t->directories) {
+        if (strcmp(volume, directory_volume_name(t, item->text, item->base)) == 0 ||
+            strcmp(volume, file_volume_name(t, item)) == 0)
+            return true;
+    }
+    return false;
+}
+
+const struct tree *bind_sources_below(struct translation *t, const struct tree *source)
 {
     struct tree *below = tree_new(t->c, TREE_MAP, source->at);
-    const char *prefix =
-        arena_printf(t->mem, "%s.", directory_volume_name(t, source->text, source->base));
     const struct tree *volumes = find_outermost(t, source->text) ? t->volumes : NULL, *item;
 
-    /* The file may no longer name the directory of a volume. A name without a hash gives its path. */
+    /* The file may no longer name the path of a volume. */
     TREE_EACH (item, volumes) {
-        if (strncmp(item->key, prefix, strlen(prefix)) != 0 || strstr(item->key, "..") ||
-            strstr(item->key, ".old-"))
-            continue;
-        char *path = arena_str(t->mem, bytes_str(item->key + strlen(prefix)));
+        const char *path = path_of_volume(t, source, item->key);
 
-        for (char *dot = path; (dot = strchr(dot, '.')) != NULL;)
-            *dot = '/';
-        add_below(t, below, source, path);
+        if (path && *path)
+            add_below(t, below, source, path);
+        else if (path && !is_named_by_file(t, item->key))
+            translation_note(
+                t,
+                "%s does NOT show the live data of the volume %s; to see them, mount its path too",
+                source->text, item->key);
     }
     TREE_EACH (item, t->directories) {
         const char *path = relative_to(source->text, item->text);

@@ -27,7 +27,7 @@ struct bind_volume bind_sources_resolve(const struct translation *t, const struc
                                         const struct mount_spec *deployed);
 
 /* Returns a map of the sources below `source` that may have volumes of their own, by their relative paths. */
-const struct tree *bind_sources_below(const struct translation *t, const struct tree *source);
+const struct tree *bind_sources_below(struct translation *t, const struct tree *source);
 
 enum compose_file_type bind_sources_type(const struct translation *t, const char *path);
 

@@ -2,6 +2,8 @@
 #include "formats/compose/translate.h"
 #include "loading.h"
 
+#include <stdio.h>
+
 #define DEPLOYS_MAX 8
 #define DB          "db: {image: a, volumes: [./data/db:/db]}"
 
@@ -166,6 +168,52 @@ static bool has_note(const char *text)
     return false;
 }
 
+/* The names of these volumes end in a hash of the path, and the Compose file no longer has the path. */
+static void a_new_parent_mount_finds_volumes_with_any_name(void **state)
+{
+    static const struct {
+        const char *inner, *outer, *target;
+    } cases[] = {{"data/my.db", "data", "/all/my.db"},
+                 {"data/a.b/my files/.c", "data", "/all/a.b/my files/.c"},
+                 {"v1.2/db", "v1.2", "/all/db"},
+                 {"données/db/1", "données", "/all/db/1"},
+                 {"data/a.conf", "data", "/all/a.conf"}};
+
+    for (size_t k = 0; k < sizeof(cases) / sizeof(*cases); k++) {
+        char text[200];
+
+        reset_history(state);
+        h.file.is_database = true;
+        snprintf(text, sizeof(text), "services: {a: {image: a, volumes: ['./%s:/d']}}",
+                 cases[k].inner);
+        deploy(text);
+        struct mount_spec first = mount_at(0, "/d");
+
+        for (int i = 0; i < 2; i++) {
+            snprintf(text, sizeof(text), "services: {a: {image: a, volumes: ['./%s:/all']}}",
+                     cases[k].outer);
+            deploy(text);
+            assert_true(bytes_equal(mount_at(0, cases[k].target).volume, first.volume));
+            assert_true(bytes_equal(mount_at(0, cases[k].target).subpath, first.subpath));
+        }
+        snprintf(text, sizeof(text), "services: {a: {image: a, volumes: ['./%s:/d']}}",
+                 cases[k].inner);
+        deploy(text);
+        assert_true(bytes_equal(mount_at(0, "/d").volume, first.volume));
+    }
+}
+
+static void a_volume_whose_path_is_unknown_is_reported(void **state)
+{
+    (void)state;
+    deploy("services: {a: {image: a, volumes: [./data/é:/d, ./data.2:/elsewhere]}}");
+    deploy(
+        "services: {a: {image: a, volumes: [./data/é:/d]}, b: {image: a, volumes: [./data:/all]}}");
+    assert_false(has_note("does NOT show"));
+    deploy("services: {a: {image: a, volumes: [./data:/all]}}");
+    assert_true(has_note("does NOT show the live data of the volume app_dir.data....."));
+}
+
 static void only_a_new_volume_starts_empty(void **state)
 {
     (void)state;
@@ -204,6 +252,8 @@ int main(void)
         HISTORY_TEST(a_file_keeps_its_kind_of_mount),
         HISTORY_TEST(only_a_new_secret_gets_the_mode_of_its_file),
         HISTORY_TEST(a_shared_tmpfs_is_a_volume),
+        HISTORY_TEST(a_new_parent_mount_finds_volumes_with_any_name),
+        HISTORY_TEST(a_volume_whose_path_is_unknown_is_reported),
         HISTORY_TEST(only_a_new_volume_starts_empty),
         HISTORY_TEST(the_time_zone_is_not_data),
         HISTORY_TEST(a_chosen_host_lasts_as_long_as_the_host_path),
