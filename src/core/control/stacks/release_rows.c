@@ -222,6 +222,12 @@ static bool is_successor(const struct release_row *r, const struct release_servi
              ulid_equal(&e->version, version)));
 }
 
+/* It may be the successor from a superseded release. */
+static bool is_unreleased_orphan(const struct release_service *e)
+{
+    return e->role == RELEASE_ROLE_REMOVED && ulid_is_zero(&e->previous_version);
+}
+
 bool release_separates(const struct state *state, const struct service_spec *running,
                        struct bytes starting, const struct ulid *version)
 {
@@ -229,12 +235,10 @@ bool release_separates(const struct state *state, const struct service_spec *run
     const struct release_row *r = release_read_newest(state, running->stack.name, &mem);
     const struct release_service *from = release_find_service(r, running->name);
     const struct release_service *to = release_find_service(r, starting);
-    /* An orphan that was never released is the successor from a superseded release. */
     bool separates =
         r && from && to &&
         (is_successor(r, from, to, version) || is_successor(r, to, from, /* version= */ NULL) ||
-         (release_is_open(r) && to->role == RELEASE_ROLE_REMOVED &&
-          ulid_is_zero(&to->previous_version)));
+         (release_is_open(r) && (is_unreleased_orphan(from) || is_unreleased_orphan(to))));
 
     arena_deinit(&mem);
     return separates;
