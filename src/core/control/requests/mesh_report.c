@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/requests/text_reply.h"
+#include "core/state/hash.h"
 #include "core/state/journal.h"
 #include "core/wire/ingress_names.h"
 #include "lib/base/mem.h"
@@ -234,18 +235,32 @@ static struct mesh_baseline *get_baseline(struct mesh_baselines *c, struct bytes
     return &c->items[i];
 }
 
+static uint64_t hash_endpoints(const struct mesh_info *s)
+{
+    uint64_t hash = 0;
+
+    for (uint32_t i = 0; i < s->endpoints_n; i++)
+        hash += hash64(ulid_bytes(&s->endpoints[i].instance));
+    return hash;
+}
+
 /* A quiet site that is down has samples without requests. They must not end its outage, but a single error must not
- * begin one either. */
-static uint64_t measure_errors(struct mesh_baseline *c, uint64_t requests, uint64_t errors,
+ * begin one either. Errors say nothing about endpoints that have appeared since, as after a failover. */
+static uint64_t measure_errors(const struct mesh_info *s, struct mesh_baseline *c,
                                uint64_t interval_us)
 {
+    uint64_t requests = s->requests - c->requests, errors = s->errors - c->errors;
+    uint64_t previous_endpoints = c->endpoints;
+
+    c->endpoints = hash_endpoints(s);
     c->idle_us = requests ? 0 : c->idle_us + (kith_time)interval_us;
-    if (requests)
+    if (requests) {
         c->failed_samples = errors * 10 > requests * 9 ? c->failed_samples + 1 : 0;
-    else if (c->idle_us > OUTAGE_IDLE_MAX)
-        c->failed_samples = 0;
-    if (requests)
+        c->tried_endpoints = previous_endpoints;
         return errors * 100000 / requests;
+    }
+    if (c->idle_us > OUTAGE_IDLE_MAX || (s->endpoints_n && c->endpoints != c->tried_endpoints))
+        c->failed_samples = 0;
     return c->failed_samples >= OUTAGE_SAMPLES ? METRIC_UNKNOWN : 0;
 }
 
@@ -254,14 +269,14 @@ static uint32_t collect_service(const struct mesh_info *s, struct mesh_baseline 
 {
     if (s->requests < c->requests) /* a new mesh thread counts from 0 */
         c->requests = c->errors = 0;
-    uint64_t requests = s->requests - c->requests, errors = s->errors - c->errors;
+    uint64_t requests = s->requests - c->requests;
     const struct {
         const char *name;
         uint64_t value;
         enum metric_unit unit;
     } all[MESH_REPORT_SERIES] = {
         {"requests", requests * 1000 * 1000000 / interval_us, METRIC_UNIT_PER_SECOND},
-        {"errors", measure_errors(c, requests, errors, interval_us), METRIC_UNIT_PERCENT},
+        {"errors", measure_errors(s, c, interval_us), METRIC_UNIT_PERCENT},
         {"latency_p50", s->p50_us ? s->p50_us : METRIC_UNKNOWN, METRIC_UNIT_MS},
         {"latency_p95", s->p95_us ? s->p95_us : METRIC_UNKNOWN, METRIC_UNIT_MS},
         {"latency_p99", s->p99_us ? s->p99_us : METRIC_UNKNOWN, METRIC_UNIT_MS},

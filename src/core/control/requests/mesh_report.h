@@ -19,6 +19,8 @@ struct mesh_baseline {
     uint32_t
         failed_samples; /* consecutive samples with requests, nearly all of which have failed */
     kith_time idle_us;  /* since the last sample with requests */
+    /* Hashes of the endpoints at the last sample, and at the start of the last one with requests. */
+    uint64_t endpoints, tried_endpoints;
     uint32_t p50_us, p95_us; /* last known values; the mesh reports them every MESH_WINDOW_MS */
 };
 
