@@ -46,10 +46,12 @@ def a_worker_takes_all_jobs(cluster):
     expect("what it took", json.loads(done.stdout), {"taken": 100, "first": "job 0", "last": "job 99"})
 
 
-def a_cache_is_shared(cluster):
+def a_cache_is_shared(_cluster):
     """libkith's cache with Debian's redis: answers come from this process, and another's change is seen."""
-    start_redis(cluster)
-    here, there, seen = cached("get", os.path.join(cluster.peers[0].data, "lookup"), "cache")
+    with Cluster(1, net=loopback_net()) as own:  # the cache needs a majority of the voters
+        own.start().wait_alive(60)
+        start_redis(own)
+        here, there, seen = cached("get", os.path.join(own.peers[0].data, "lookup"), "cache")
     expect("quicker here", here < there, True)
     expect("changes are seen", 0 < seen < 100000, True)
 
