@@ -677,6 +677,17 @@ static void advance_services(struct pass *p)
     }
 }
 
+/* Once the row of a migration's result is gone, the scheduler places it again, and its dependents would wait. */
+static void skip_past_migrations(struct pass *p)
+{
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct service *s = catalog_find_current(p->catalog, p->release->services[k].name);
+
+        if (s && service_is_active(p->catalog, s) && start_order_is_past_migration(p->catalog, s))
+            release_skip_migration(&p->cmd, s, s->row.migrates_for);
+    }
+}
+
 static kith_time advance_release(struct control *c, struct turn *t, struct release_row *r)
 {
     struct pass p = begin_pass(c, t, r);
@@ -697,6 +708,7 @@ static kith_time advance_release(struct control *c, struct turn *t, struct relea
     if (r->stage != RELEASE_STAGE_FAILING && is_due(&p, watched_since_us(&p) + REPLICATION_TIME)) {
         release_members_reconcile(&p.cmd, r);
         repair_services(&p);
+        skip_past_migrations(&p);
     }
     cmd_txn_deinit(&p.cmd);
     return p.deadline_us;

@@ -7,6 +7,15 @@
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/stacks/start_order.h"
 
+/* The release's coordinator stops it. */
+static bool is_past(const struct catalog *c, const struct service *s, struct local_instance *i)
+{
+    if (!start_order_is_past_migration(c, s))
+        return false;
+    local_instance_set_reason(i, "does not run again, because its release has ended");
+    return true;
+}
+
 static bool awaits_previous_run(const struct catalog *c, const struct service *s,
                                 struct local_instance *i)
 {
@@ -89,7 +98,8 @@ bool local_migration_must_wait(struct local_instances *locals, struct context *c
                                struct local_instance *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
-    bool waits = awaits_previous_run(&c->catalog, s, i) || awaits_snapshot(&c->catalog, t, s, i) ||
+    bool waits = is_past(&c->catalog, s, i) || awaits_previous_run(&c->catalog, s, i) ||
+                 awaits_snapshot(&c->catalog, t, s, i) ||
                  (migration_lock_applies(s) && (awaits_earlier_release(&c->catalog, t, s, i) ||
                                                 awaits_lock(locals, &c->catalog, t, s, i)));
 

@@ -382,6 +382,22 @@ bool start_order_is_lost_migration(const struct catalog *c, const struct instanc
     return !forced && host && host->row && !host->forgotten && host->state != MEMBER_STATE_LEFT;
 }
 
+bool start_order_is_past_migration(const struct catalog *c, const struct service *s)
+{
+    if (!s || !s->row.migrates_for || !service_has_spec(s))
+        return false;
+    struct arena mem = {0};
+    struct bytes stack = target_spec(c, s)->stack.name;
+    const struct release_row *r = release_read_newest(c->state, stack, &mem);
+    bool is_past = r && !release_is_open(r) && r->order >= s->row.migrates_for &&
+                   (r->stage == RELEASE_STAGE_LIVE || release_is_withdrawn(r)) &&
+                   release_read(c->state, stack, &s->row.command, &mem) &&
+                   start_order_takeover_ms(c, s) < r->ended_ms;
+
+    arena_deinit(&mem);
+    return is_past;
+}
+
 bool start_order_is_migrating(const struct catalog *c, struct bytes stack)
 {
     for (const struct name_ref *ref = name_refs_first_any_migration(c); ref && stack.len;

@@ -55,6 +55,10 @@ const struct instance *start_order_running_migration(const struct catalog *c,
  * until that host returns or is forgotten, or the service is restarted by a command. */
 bool start_order_is_lost_migration(const struct catalog *c, const struct instance *i);
 
+/* Whether the release for which this migration was to run has ended. It must then not run again, even if the row of its
+ * result is gone, as after `kith host rm`. False once a command has restarted it, or this cluster has taken it over. */
+bool start_order_is_past_migration(const struct catalog *c, const struct service *s);
+
 /* Whether a migration of this stack runs on a live host. */
 bool start_order_is_migrating(const struct catalog *c, struct bytes stack);
 

@@ -179,6 +179,53 @@ static void a_migration_on_a_lost_host_is_repeated_only_on_request(void **state)
     world_free(w);
 }
 
+/* The row that says so is deleted with its host. */
+static void a_completed_migration_is_not_repeated_when_its_host_is_forgotten(void **state)
+{
+    (void)state;
+    for (int is_reverted = 0; is_reverted <= 1; is_reverted++) {
+        struct world *w = world_new(HOSTS);
+
+        shop_release(w, (struct shop){.migration = 1, .web = 1});
+        shop_deploy(w, (struct shop){.migration = 2, .web = 2, .crashes = is_reverted});
+        world_until(w, runs(w, "shop-migrate", 2), SOON);
+        unsigned lost = world_host_of(w, "shop-migrate"), other = (lost + 1) % HOSTS;
+
+        run_migration(w, 2, 0);
+        world_pass(w, 4 * SOON);
+        world_power_off(w, lost);
+        world_pass(w, SOON);
+        size_t mark = world_log_end(w);
+
+        world_forget(w, lost, other);
+        world_pass(w, 4 * SOON);
+        assert_false(world_logged(w, "start shop-migrate", mark));
+        assert_true(runs(w, "shop-web", is_reverted ? 1 : 2));
+        const struct stack_info *stack =
+            ((const struct stack_list *)world_question(w, other, WIRE_GET_STACKS,
+                                                       &(struct get_stacks){bytes_str("shop")}))
+                ->stacks;
+
+        for (uint32_t k = 0; k < stack->services_n; k++)
+            assert_true(stack->services[k].settled);
+        shop_send(w, other, (struct shop){.migration = 3, .web = 3});
+        run_migration(w, 3, 0);
+        assert_true(runs(w, "shop-web", 3));
+        world_free(w);
+    }
+}
+
+static void a_restart_repeats_a_completed_migration(void **state)
+{
+    (void)state;
+    struct world *w = start_shop(HOSTS);
+
+    world_pass(w, SOON);
+    ask(w, 0, WIRE_CHANGE, CHANGE(RESTART, "shop-migrate", ));
+    world_until(w, runs(w, "shop-migrate", 1), SOON);
+    world_free(w);
+}
+
 static void a_drain_waits_for_a_migration_and_does_not_repeat_it(void **state)
 {
     (void)state;
@@ -398,6 +445,8 @@ int main(void)
         cmocka_unit_test(only_a_restart_interrupts_a_migration),
         cmocka_unit_test(restart_and_scale_report_what_happens_during_a_migration),
         cmocka_unit_test(a_migration_on_a_lost_host_is_repeated_only_on_request),
+        cmocka_unit_test(a_completed_migration_is_not_repeated_when_its_host_is_forgotten),
+        cmocka_unit_test(a_restart_repeats_a_completed_migration),
         cmocka_unit_test(a_drain_waits_for_a_migration_and_does_not_repeat_it),
         cmocka_unit_test(the_previous_version_outlives_a_failed_migration),
         cmocka_unit_test(a_volume_moves_after_the_migration_with_the_last_version),
