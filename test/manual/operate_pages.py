@@ -264,6 +264,8 @@ def forecasting(page, lab):
     page.run("curl", shows='"forecast"')
     page.save("rules.yml", "odd-load")
     page.do("kith alerts rules rules.yml")
+    # The lab's hosts may lack the memory controller, and only an instance with a limit has that metric.
+    page.delegate("kith metrics plot web/0", "test/cluster/observability/long_memory_forecast.py")
 
 
 @scenario("docs/guides/operate/monitoring.md")
