@@ -2,11 +2,13 @@
 """Instances are held to their limits: memory, processes, processor time; and nobody else notices."""
 import glob
 import os
+import pathlib
 import re
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, Skipped, expect, finish, story, wait  # noqa: E402
+from cluster import Cluster, Skipped, expect, expect_in, finish, story, wait  # noqa: E402
 
 SERVICES = """
 service: hungry
@@ -71,5 +73,26 @@ def limits_hold():
         peer.kith("stop", "--all")
 
 
+def an_unenforceable_limit_stops_nothing():
+    """An update with a limit for which the host has no cgroup controller is refused while the old version keeps running."""
+    without_cgroups = ["unshare", "--mount", "sh", "-c", 'umount --lazy /sys/fs/cgroup && exec "$@"', "sh"]
+    if subprocess.run([*without_cgroups, "true"], capture_output=True, check=False).returncode:
+        raise Skipped("it needs mount namespaces")
+    with Cluster(1) as cluster:
+        peer = cluster.peers[0]
+        command = peer.command
+        peer.command = lambda *flags: without_cgroups + command(*flags)
+        cluster.start().wait_alive(60)
+        path = pathlib.Path(cluster.folder, "db.yaml")
+        text = 'service: db\nrun: {exec: [sleep, "1000"]}\ndata: state\n'
+        path.write_text(text)
+        peer.kith("apply", str(path), "--wait")
+        pid = only(peer, "db")["pid"]
+        path.write_text(text + "resources: {limits: {memory: 32MiB}}\n")
+        done = peer.kith("apply", str(path), "--wait", check=False, timeout=90)
+        expect_in("the refusal", "cannot limit memory", done.stderr)
+        expect("its process", only(peer, "db").get("pid"), pid)
+
+
 if __name__ == "__main__":
-    finish(lambda: story(limits_hold))
+    finish(lambda: story(limits_hold, an_unenforceable_limit_stops_nothing))

@@ -7,6 +7,7 @@
 #include "lib/os/file.h"
 #include "lib/os/system_tool.h"
 #include "lib/os/tcp.h"
+#include "workload/runtime/confine.h"
 #include "workload/runtime/host_firewall.h"
 #include "workload/runtime/path_limit.h"
 #include "workload/runtime/syscall_limit.h"
@@ -68,6 +69,17 @@ static void check_sandbox(struct findings *f)
         report_weak_sandbox(f, "Use a kernel with CONFIG_SECCOMP_FILTER.", "seccomp");
 }
 
+static void check_controllers(struct findings *f)
+{
+    static const struct usage_limits all = {.cpu_millis = 1, .memory_bytes = 1, .processes = 1};
+    char why[128];
+
+    if (confine_check("", &all, why, sizeof(why)) != 0)
+        findings_add(f, FINDING_WARNING, "kernel",
+                     "Enable it on the kernel's command line, or delegate it to this container.",
+                     "%s", why);
+}
+
 void host_check_kernel(struct findings *f)
 {
     uint32_t before = f->warnings;
@@ -79,6 +91,8 @@ void host_check_kernel(struct findings *f)
     else if (access("/sys/fs/cgroup/cgroup.controllers", F_OK) != 0)
         findings_add(f, FINDING_WARNING, "kernel", "Boot with systemd.unified_cgroup_hierarchy=1.",
                      "cgroups v2 are missing, which are needed to isolate the services of teams");
+    else
+        check_controllers(f);
     if (!has_module(f, "wireguard") && !system_tool_find("wireguard-go", &f->mem))
         findings_add(f, FINDING_WARNING, "kernel", "Run `apt install wireguard-go`.",
                      "WireGuard is missing, which is needed for private networks across hosts");

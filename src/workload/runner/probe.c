@@ -7,6 +7,7 @@
 #include "workload/runner/fetch.h"
 #include "workload/runner/network.h"
 #include "workload/runner/postgres_upgrade.h"
+#include "workload/runtime/confine.h"
 #include "workload/runtime/host_paths.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/program_fd.h"
@@ -166,6 +167,8 @@ int probe_run(const char *data, const char *image_bytes)
                                      .signals = -1,
                                      .on_progress = ignore_progress};
     int rc = probe_read_intent(&p.intent, &p.mem) ? probe_mark(&p) : CHILD_HOST_ERROR;
+    if (rc == 0 && confine_check("", &p.intent.limits, p.why, sizeof p.why) != 0)
+        rc = CHILD_HOST_ERROR;
     if (rc == 0)
         rc = p.intent.container.image.len > 0 ? probe_container(&p) : probe_program(&p);
     if (rc != 0)

@@ -332,6 +332,24 @@ static int apply_limit(const char *dir, bool v2, const struct usage_limits *l, i
     }
 }
 
+static int report_missing_controller(int kind, char *why, size_t why_size)
+{
+    snprintf(why, why_size, "this host cannot limit %s: the cgroup controller is not available",
+             names[kind]);
+    return 1;
+}
+
+int confine_check(const char *root, const struct usage_limits *l, char *why, size_t why_size)
+{
+    struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
+    unsigned n = cgroup_find_mounts(root, mounts);
+    for (int kind = 0; kind < CONFINE_KINDS; kind++) {
+        if (has_limit(l, kind) && find_mount(root, mounts, n, kind) == NULL)
+            return report_missing_controller(kind, why, why_size);
+    }
+    return 0;
+}
+
 int confine_make(struct confined *ret, const char *root, const struct usage_limits *l,
                  const char *name, char *why, size_t why_size)
 {
@@ -345,11 +363,8 @@ int confine_make(struct confined *ret, const char *root, const struct usage_limi
             continue;
         const struct cgroup_mount *m = find_mount(root, mounts, n, kind);
         if (m == NULL) {
-            snprintf(why, why_size,
-                     "this host cannot limit %s: the cgroup controller is not available",
-                     names[kind]);
             confine_remove(ret);
-            return 1;
+            return report_missing_controller(kind, why, why_size);
         }
         (m->v2 ? find_parent_v2 : find_parent_v1)(parent, root, m);
         if (m->v2) {

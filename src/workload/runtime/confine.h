@@ -24,6 +24,9 @@ struct confined {
 
 bool confine_has_limits(const struct usage_limits *l);
 
+/* Whether the host has the controllers for these limits. It changes nothing, and returns as confine_make(). */
+int confine_check(const char *root, const struct usage_limits *l, char *why, size_t why_size);
+
 /* Creates the cgroup `name`, and sets its limits. `root` is a prefix for all paths; "" for the real host. Returns 0,
  * or 1 with the reason in `why`. */
 int confine_make(struct confined *ret, const char *root, const struct usage_limits *l,

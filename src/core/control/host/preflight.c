@@ -38,6 +38,7 @@ static struct run_intent make_intent(struct context *c, struct turn *t,
                                .container = spec->container,
                                .login = login,
                                .artifact = spec->artifact,
+                               .limits = spec->limits,
                                .network.mark = spec->network.confined ? RULESET_CONFINED : 0,
                                .network.mark_required = needs_firewall_mark(c, spec)};
 }
@@ -196,6 +197,15 @@ static bool has_other_image(const struct service_spec *current, const struct ser
             !bytes_equal(current->container.login, next->container.login));
 }
 
+/* The host may lack its cgroup controller. */
+static bool adds_limit(const struct usage_limits *current, const struct usage_limits *next)
+{
+    return ((next->cpu_millis || next->cpu_shares) && !current->cpu_millis &&
+            !current->cpu_shares) ||
+           (next->memory_bytes && !current->memory_bytes) ||
+           (next->processes && !current->processes);
+}
+
 /* The WAL since the last backup is set aside with the data, so the window would end at that backup. */
 static bool awaits_backup(struct context *c, struct turn *t, struct local_instance *i,
                           const struct service *s)
@@ -240,7 +250,7 @@ bool preflight_allows(struct context *c, struct turn *t, struct local_instance *
 
     if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec) ||
         (!needs_strict_check(next) && !has_other_image(i->spec, next) &&
-         !needs_firewall_mark(c, next)))
+         !adds_limit(&i->spec->limits, &next->limits) && !needs_firewall_mark(c, next)))
         return true;
     if (!ulid_equal(&p->version, &s->row.spec))
         *p = (struct preflight_state){.version = s->row.spec, .strict = needs_strict_check(next)};

@@ -241,7 +241,11 @@ static void unsupported_limits_are_reported(void **state)
     put(root, "/sys/fs/cgroup/pids/x", "");
     assert_int_equal(confine_make(&c, root, &all, "a", why, sizeof why), 1);
     assert_non_null(strstr(why, "cannot limit CPU"));
+    why[0] = '\0';
+    assert_int_equal(confine_check(root, &all, why, sizeof why), 1);
+    assert_non_null(strstr(why, "cannot limit CPU"));
     struct usage_limits one = {.processes = 5};
+    assert_int_equal(confine_check(root, &one, why, sizeof why), 0);
     assert_int_equal(confine_make(&c, root, &one, "a", why, sizeof why), 0);
     assert_file(root, "/sys/fs/cgroup/pids/kith-instances/a/pids.max", "5");
     rig_remove(root);
