@@ -4,6 +4,7 @@
 #include "core/control/placement/devices.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/affinity.h"
+#include "core/control/stacks/release_rows.h"
 
 bool admission_is_reserving(const struct local_instance *i, const struct local_instance *except)
 {
@@ -129,6 +130,8 @@ bool admission_admit(const struct local_instances *locals, const struct context 
     for (size_t k = 0; k < sizeof(all) / sizeof(all[0]); k++) {
         if (!all[k].limit || all[k].used + all[k].requested <= all[k].limit)
             continue;
+        if (release_hands_data_to(c->catalog.state, i->spec))
+            break;
         local_instance_set_reason(
             i, "needs %llu %s, but %llu of %llu are reserved", (unsigned long long)all[k].requested,
             all[k].what, (unsigned long long)all[k].used, (unsigned long long)all[k].limit);

@@ -5,6 +5,7 @@
 #include "core/control/placement/devices.h"
 #include "core/control/placement/host_select.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/stacks/release_rows.h"
 
 /* Returns UINT64_MAX if the capacity is unknown. */
 static uint64_t free_amount(uint64_t capacity, uint64_t used)
@@ -69,8 +70,48 @@ static void print_wrong_arch(struct buf *out, const struct catalog *c,
                BYTES_ARG(members_get(c->members, node)->row->architecture));
 }
 
-void host_fit_explain(struct buf *out, const struct catalog *c, const struct service *s,
-                      struct ranking *ranking)
+/* The host to which a volume binds the service, if it lacks the capacity; otherwise NULL. */
+static const struct ranked_host *find_full_home(const struct catalog *c, const struct service *s,
+                                                const struct ranking *ranking)
+{
+    const struct service_spec *spec = startable_spec(c, s);
+    const struct volume *v = slot_data_find_pinning_volume(c, s);
+    const struct ranked_host *h = v ? ranking_find_host(ranking, &v->home) : NULL;
+
+    return h && !h->fails_constraints && !h->conflict.other.len && !spec->resources.devices &&
+                   !ranking_host_fits(h, spec) && !release_hands_data_to(c->state, spec)
+               ? h
+               : NULL;
+}
+
+static void print_full_home(struct buf *out, const struct catalog *c, const struct service *s,
+                            const struct ranked_host *h)
+{
+    const struct resources *needs = &startable_spec(c, s)->resources;
+    const struct {
+        printer *print;
+        uint64_t needs, limit, used;
+    } all[] = {
+        {print_cpus, needs->cpu_millis, h->allocatable.cpu_millis, h->used.cpu_millis},
+        {print_memory, needs->memory_bytes, h->allocatable.memory_bytes, h->used.memory_bytes},
+        {print_disk, needs->disk_bytes, h->allocatable.disk_bytes, h->used.disk_bytes}};
+    size_t k = 0;
+
+    while (k < 2 && (!all[k].limit || all[k].used + all[k].needs <= all[k].limit))
+        k++;
+    buf_str(out, "it needs ");
+    all[k].print(out, all[k].needs);
+    buf_printf(out, ", but " BYTES_FMT ", which has its volume " BYTES_FMT ", offers ",
+               BYTES_ARG(node_name(c, &h->node)),
+               BYTES_ARG(slot_data_find_pinning_volume(c, s)->name));
+    all[k].print(out, all[k].limit);
+    buf_str(out, " and has reserved ");
+    all[k].print(out, all[k].used);
+    buf_str(out, ": lower a request there, or use `kith volume move`");
+}
+
+static void explain_all_hosts(struct buf *out, const struct catalog *c, const struct service *s,
+                              struct ranking *ranking)
 {
     const struct service_spec *spec = startable_spec(c, s);
     const struct resources *needs = &spec->resources;
@@ -80,7 +121,6 @@ void host_fit_explain(struct buf *out, const struct catalog *c, const struct ser
     bool one_per_host = spec_is_one_per_host(spec), all_occupied = true;
     bool all_barred = true, any_excluded = false, any_conflict = false, runs_image = false;
 
-    ranking_select_service(ranking, c, s);
     for (size_t k = 0; k < ranking->count; k++) {
         const struct ranked_host *h = &ranking->hosts[k];
         uint64_t host_cpu = free_amount(h->allocatable.cpu_millis, h->used.cpu_millis);
@@ -146,11 +186,25 @@ void host_fit_explain(struct buf *out, const struct catalog *c, const struct ser
     }
 }
 
+void host_fit_explain(struct buf *out, const struct catalog *c, const struct service *s,
+                      struct ranking *ranking)
+{
+    ranking_select_service(ranking, c, s);
+    const struct ranked_host *home = find_full_home(c, s, ranking);
+
+    if (home)
+        print_full_home(out, c, s, home);
+    else
+        explain_all_hosts(out, c, s, ranking);
+}
+
 bool host_fit_exists(const struct catalog *c, const struct service *s, struct ranking *ranking)
 {
     size_t k = 0;
 
     ranking_select_service(ranking, c, s);
+    if (find_full_home(c, s, ranking))
+        return false;
     while (k < ranking->count && !ranking_host_fits(&ranking->hosts[k], startable_spec(c, s)))
         k++;
     return k < ranking->count;

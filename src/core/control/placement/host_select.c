@@ -3,6 +3,7 @@
 #include "core/control/common/context.h"
 #include "core/control/common/image_rows.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/wire/image_reference.h"
 
 bool spec_is_one_per_host(const struct service_spec *spec)
@@ -25,6 +26,7 @@ struct filter_inputs {
     const struct ulid *data_host;
     const struct service_spec *spec;
     bool one_per_host;
+    bool may_overcommit;
     bool slot_is_running; /* an instance of the slot is running somewhere */
     struct slot_backoffs backoffs;
     struct bytes image; /* the image reference; set only for the failover of a container */
@@ -62,6 +64,7 @@ static struct filter_inputs make_filter_inputs(struct scheduler *scheduler, cons
         .data_host = data_host,
         .spec = spec,
         .one_per_host = spec_is_one_per_host(spec),
+        .may_overcommit = data_host && release_hands_data_to(t->state, spec),
         .slot_is_running = is_slot_running(&c->catalog, v, /* node= */ NULL),
         .backoffs = host_backoffs_of_slot(&scheduler->host_backoffs, &v->service->id, &v->slot),
     };
@@ -120,7 +123,7 @@ static enum host_eligibility evaluate_host(const struct filter_inputs *r,
         return EXCLUDED_TAGS;
     if (h->conflict.other.len)
         return EXCLUDED_AFFINITY;
-    if (!ranking_host_fits(h, r->spec))
+    if (!ranking_host_fits(h, r->spec) && !r->may_overcommit)
         return EXCLUDED_NO_CAPACITY;
     if (has_other_instance(r, h))
         return EXCLUDED_ONE_PER_HOST;

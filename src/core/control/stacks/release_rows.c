@@ -213,6 +213,11 @@ bool release_is_stray(const struct catalog *c, const struct state *state, const 
     return stray;
 }
 
+static bool is_new(const struct release_service *e)
+{
+    return e->role == RELEASE_ROLE_DEPLOYED && ulid_is_zero(&e->previous_version);
+}
+
 static bool is_successor(const struct release_row *r, const struct release_service *orphan,
                          const struct release_service *e, const struct ulid *version)
 {
@@ -242,6 +247,51 @@ bool release_separates(const struct state *state, const struct service_spec *run
 
     arena_deinit(&mem);
     return separates;
+}
+
+/* A service of `r` that writes data of `spec`, and is removed or else new. */
+static const struct release_service *find_counterpart(const struct state *state,
+                                                      const struct release_row *r,
+                                                      const struct service_spec *spec, bool removed,
+                                                      struct arena *mem)
+{
+    for (const struct release_service *e = r->services; e < r->services + r->services_n; e++) {
+        if (removed ? e->role != RELEASE_ROLE_REMOVED : !is_new(e))
+            continue;
+        const struct service_spec *other = version_spec(state, &e->id, &e->version, mem);
+
+        if (other && containers_write_same_data(&spec->container, &other->container))
+            return e;
+    }
+    return NULL;
+}
+
+const struct release_service *release_find_predecessor(const struct state *state,
+                                                       const struct service_spec *spec,
+                                                       struct arena *mem)
+{
+    const struct release_row *r =
+        spec->container.mounts_n ? release_read_newest(state, spec->stack.name, mem) : NULL;
+    const struct release_service *e = release_find_service(r, spec->name);
+
+    return e && release_is_open(r) && is_new(e)
+               ? find_counterpart(state, r, spec, /* removed= */ true, mem)
+               : NULL;
+}
+
+bool release_hands_data_to(const struct state *state, const struct service_spec *spec)
+{
+    if (!spec->container.mounts_n || !spec->stack.name.len)
+        return false;
+    struct arena mem = {0};
+    const struct release_row *r = release_read_newest(state, spec->stack.name, &mem);
+    const struct release_service *e = release_find_service(r, spec->name);
+    bool is_handed = e && release_is_withdrawn(r) && e->role == RELEASE_ROLE_REMOVED
+                         ? find_counterpart(state, r, spec, /* removed= */ false, &mem) != NULL
+                         : release_find_predecessor(state, spec, &mem) != NULL;
+
+    arena_deinit(&mem);
+    return is_handed;
 }
 
 static uint64_t major_of(const struct state *state, struct bytes key, enum release_stage stage)

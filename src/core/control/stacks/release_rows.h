@@ -78,6 +78,14 @@ bool release_was_stopped_as_stray(const struct state *state, struct bytes stack,
 bool release_separates(const struct state *state, const struct service_spec *running,
                        struct bytes starting, const struct ulid *version);
 
+/* The service that the open release replaces with this one on the same data, as in a rename. NULL if there is none. */
+const struct release_service *release_find_predecessor(const struct state *state,
+                                                       const struct service_spec *spec,
+                                                       struct arena *mem);
+/* Whether the service takes data over from such a predecessor, or back from its successor after a revert. The other one
+ * stops first, so this one must start even on a host that is overcommitted. */
+bool release_hands_data_to(const struct state *state, const struct service_spec *spec);
+
 /* Whether the version belongs to a protected release: the last failed one, one of the last RELEASES_PROTECTED
  * successful ones, or since the oldest of those an unfinished one or one of as many failed ones. Such a version
  * outlives its service. */

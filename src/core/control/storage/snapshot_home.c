@@ -8,6 +8,7 @@
 #include "core/control/host/volume_mounts.h"
 #include "core/control/placement/version_check.h"
 #include "core/control/stacks/migration_snapshots.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/serving.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_pause.h"
@@ -99,20 +100,32 @@ struct instance_summary {
     bool started;  /* an instance already runs the current version */
 };
 
+static const struct release_service *find_predecessor(const struct set_ctx *ctx,
+                                                      const struct service *s, struct arena *mem)
+{
+    return release_find_predecessor(ctx->w->turn->state, target_spec(&ctx->w->context->catalog, s),
+                                    mem);
+}
+
 static struct instance_summary summarize_instances(const struct set_ctx *ctx,
                                                    const struct service *s)
 {
     struct instance_summary summary = {0};
+    struct arena mem = {0};
+    const struct release_service *predecessor = find_predecessor(ctx, s, &mem);
     struct local_instance *i;
 
     TREE_FOREACH_FROM(i, local_tree, local_instances_first(ctx->locals))
     {
+        summary.stopping |=
+            predecessor && i->phase != PHASE_IDLE && ulid_equal(&i->service, &predecessor->id);
         if (!ulid_equal(&i->service, &s->id))
             continue;
         summary.pending |= i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
         summary.stopping |= i->phase == PHASE_ENDING;
         summary.started |= i->phase > PHASE_CHECKING_PORTS && ulid_equal(&i->spec_id, &s->row.spec);
     }
+    arena_deinit(&mem);
     return summary;
 }
 
@@ -124,6 +137,8 @@ static bool is_update(struct set_ctx *ctx, const struct service *s)
     const struct data_version *admitted = snapshot_version_of(&ctx->editor.row, &s->id);
     struct ulid last = admitted ? admitted->version : zero_id;
 
+    if (!admitted && find_predecessor(ctx, s, &ctx->editor.mem))
+        return true;
     if (admitted ? version_applied_us(state, &s->id, &s->row.spec) <= admitted->newest_us
                  : !version_find_previous(state, &s->id, &s->row.spec, &last))
         return false;

@@ -14,16 +14,18 @@ struct shop {
     unsigned db, migration, web, worker, cache; /* versions; 0: the file lacks that service */
     unsigned extra_sites, extra_workers;
     unsigned snapshots; /* of db, with `copies` */
-    bool renamed;       /* web is called site */
-    bool uploads;       /* web writes to a volume */
-    bool crashes;       /* web does */
-    bool pauses;        /* a failure of web reverts nothing */
-    bool unplaceable;   /* cache fits nowhere */
-    bool copies;        /* of db, on which the migration then depends */
-    bool published;     /* web has a port */
-    bool backup;        /* of web */
-    bool routed;        /* web has a route */
-    bool versioned;     /* its route and the target of its port show its version */
+    uint64_t web_memory;
+    bool renamed;     /* web is called site */
+    bool renamed_db;  /* db is called store */
+    bool uploads;     /* web writes to a volume */
+    bool crashes;     /* web does */
+    bool pauses;      /* a failure of web reverts nothing */
+    bool unplaceable; /* cache fits nowhere */
+    bool copies;      /* of db, on which the migration then depends */
+    bool published;   /* web has a port */
+    bool backup;      /* of web */
+    bool routed;      /* web has a route */
+    bool versioned;   /* its route and the target of its port show its version */
 };
 
 static inline struct service_spec shop_spec(struct world *w, const char *name, unsigned version,
@@ -76,6 +78,7 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
     uint32_t n = 1;
 
     specs[0].count += shop.extra_sites;
+    specs[0].resources.memory_bytes = shop.web_memory;
     specs[0].depends_on = &after;
     specs[0].depends_on_n = shop.migration != 0;
     specs[0].rollback_ms = shop.pauses ? UINT32_MAX : 20000;
@@ -103,7 +106,7 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
         specs[n++].count += shop.extra_workers;
     }
     if (shop.db) {
-        specs[n] = shop_spec(w, "db", shop.db, false);
+        specs[n] = shop_spec(w, shop.renamed_db ? "store" : "db", shop.db, false);
         specs[n].container.image = bytes_str(arena_printf(&w->kept, "postgres:%u", shop.db));
         specs[n].copies = shop.copies ? &copies : NULL;
         shop_mount(w, &specs[n++], "shop_orders");

@@ -513,6 +513,64 @@ static void a_rollback_with_data_undoes_a_failed_migration(void **state)
     cluster_free(w);
 }
 
+static void a_renamed_database_starts_after_a_snapshot_of_its_stopped_predecessor(void **state)
+{
+    (void)state;
+    struct world *w = cluster_new(3);
+    struct shop shop = SHOP(.db = 15, .web = 1, .copies = true, .snapshots = 3);
+
+    pool_disks_settings(w)->allows_deletion = true;
+    world_trait(w, "shop-db", TRAIT_DEAF); /* it takes long to stop */
+    shop_release(w, shop);
+    size_t since = world_log_end(w);
+
+    shop.renamed_db = true;
+    shop.db = 16;
+    shop_release(w, shop);
+    size_t snapshot =
+        world_logged(w, "pool grow", since); /* the model counts a snapshot as this task */
+
+    assert_true(runs(w, "shop-store", 16));
+    assert_in_range(snapshot, world_logged(w, "end shop-db", since),
+                    world_logged(w, "start shop-store", since));
+    cluster_free(w);
+}
+
+/* A raised request has overcommitted it while the service ran. */
+static void a_renamed_service_and_its_revert_may_overcommit_the_host_of_their_volume(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.web = 1, .uploads = true));
+    struct shop next =
+        SHOP(.web = 2, .uploads = true, .renamed = true, .crashes = true, .web_memory = 2000);
+
+    shop_release(w, SHOP(.web = 1, .uploads = true, .web_memory = 2000));
+    shop_release(w, next);
+    world_pass(w, SOON);
+    assert_true(times_logged(w, "start shop-site") && runs(w, "shop-web", 1));
+    next.crashes = false;
+    shop_release(w, next);
+    assert_true(runs(w, "shop-site", 2) && !world_service(w, 0, "shop-web"));
+    world_free(w);
+}
+
+/* The other hosts have room for the second replica. */
+static void a_full_host_of_a_volume_is_named(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.web = 1, .uploads = true, .web_memory = 600));
+
+    shop_deploy(w, SHOP(.web = 1, .uploads = true, .web_memory = 600, .extra_sites = 1));
+    world_pass(w, 2 * SOON);
+    const struct release_row *r =
+        release_read_newest(w->nodes[0].state, bytes_str("shop"), &w->kept);
+
+    assert_int_equal(r->blocker, BLOCKER_UNSCHEDULABLE);
+    assert_has(r->failure, "it needs 600 B of memory");
+    assert_has(r->failure, "which has its volume shop_uploads");
+    world_free(w);
+}
+
 static void a_refused_downgrade_offers_the_snapshot(void **state)
 {
     (void)state;
@@ -1194,6 +1252,9 @@ int main(void)
         cmocka_unit_test(a_database_that_was_removed_is_not_downgraded_either),
         cmocka_unit_test(a_migration_starts_only_after_its_snapshot),
         cmocka_unit_test(a_rollback_with_data_undoes_a_failed_migration),
+        cmocka_unit_test(a_renamed_database_starts_after_a_snapshot_of_its_stopped_predecessor),
+        cmocka_unit_test(a_renamed_service_and_its_revert_may_overcommit_the_host_of_their_volume),
+        cmocka_unit_test(a_full_host_of_a_volume_is_named),
         cmocka_unit_test(a_refused_downgrade_offers_the_snapshot),
         cmocka_unit_test(a_rollback_with_data_undoes_every_retry_of_a_migration),
         cmocka_unit_test(a_repeated_rollback_discards_no_further_writes),
