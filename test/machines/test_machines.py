@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """Kith's package on three emulated Debian machines, judged from outside: `scripts/soak machines`. Root only.
 
-    test_machines.py [STEP...]
+    test_machines.py [PART | STEP]...
 
-A step starts from the snapshot that another one has left: STARTS_FROM is that tree. Without arguments all steps run. A named step
-reuses the snapshot of an earlier run, after an upgrade to the current package. If there is none, the steps that make it run first.
+A step starts from the snapshot that another one has left: STARTS_FROM is that tree. Without arguments all steps run, which takes
+hours. The PARTS are `outages`, `hosts`, `data` and `daemon`. A named part or step reuses the snapshot of an earlier run, after an
+upgrade to the current package. If there is none, the steps that make it run first.
 After each step, the journals must have no crash and no unintended AppArmor denial. The logs of failures are in build/machines.
 """
 import functools
@@ -48,11 +49,18 @@ STARTS_FROM = {
     daemon_steps.installed: booted,
     **dict.fromkeys(daemon_steps.STEPS, daemon_steps.installed),
 }
+PARTS = {
+    "outages": outage_steps.STEPS,
+    "hosts": [*host_steps.STEPS, host_steps.late_disk, *pressure_steps.STEPS],
+    "data": [*copy_steps.STEPS, *postgres_steps.STEPS, *reboot_steps.STEPS],
+    "daemon": [*stack_steps.STEPS, daemon_steps.installed, *daemon_steps.STEPS],
+}
+assert {booted, joined, deployed}.union(*PARTS.values()) == set(STARTS_FROM), "a release would not need a step that is in no part"
 
 
 def select(lab, names):
-    """The named steps, and those that make their missing snapshots."""
-    selected = {step for step in STARTS_FROM if not names or step.__name__ in names}
+    """The named parts and steps, and those that make their missing snapshots."""
+    selected = {step for step in STARTS_FROM if not names or step.__name__ in names}.union(*(PARTS.get(name, ()) for name in names))
     for step, origin in reversed(STARTS_FROM.items()):
         if step in selected and origin and not snapshots.exists(lab, origin.__name__):
             selected.add(origin)
@@ -80,7 +88,7 @@ def run_step(lab, step):
 
 
 def main():
-    if not set(sys.argv[1:]) <= {step.__name__ for step in STARTS_FROM}:
+    if not set(sys.argv[1:]) <= {*PARTS, *(step.__name__ for step in STARTS_FROM)}:
         sys.exit(__doc__ + "".join("\n%-24s %s" % (step.__name__, step.__doc__) for step in STARTS_FROM))
     if os.getuid() != 0 or os.uname().machine != "x86_64" or not shutil.which("qemu-system-x86_64"):
         raise Skipped("this needs root on amd64, and `scripts/setup machines`")

@@ -16,7 +16,7 @@ from fetch import from_conda  # noqa: E402
 
 KEY = "release@example.invalid"
 RESULTS = "test/soak-results.tsv"
-SOAKS = re.findall(r"^    (\w+)\)", (ROOT / "scripts/soak").read_text(), re.M)
+SOAKS = re.findall(r"^    ([\w-]+)\)", (ROOT / "scripts/soak").read_text(), re.M)
 STAND_INS = {
     "setup": "true",
     "build": "true",
