@@ -38,7 +38,8 @@ int accept4(int fd, __SOCKADDR_ARG addr, socklen_t *restrict len, int flags)
     socklen_t capacity = *out_len;
     int accepted = (int)syscall(SYS_accept4, fd, out, out_len, flags);
     if (accepted >= 0) {
-        memmove(&own, out, capacity < *out_len ? capacity : *out_len);
+        if (out != (struct sockaddr *)&own)
+            memcpy(&own, out, capacity < *out_len ? capacity : *out_len);
         record_accept(accepted, &own);
     }
     return accepted;
