@@ -83,7 +83,7 @@ def an_unenforceable_limit_stops_nothing():
         command = peer.command
         peer.command = lambda *flags: without_cgroups + command(*flags)
         cluster.start().wait_alive(60)
-        path = pathlib.Path(cluster.folder, "db.yaml")
+        path = pathlib.Path(cluster.directory, "db.yaml")
         text = 'service: db\nrun: {exec: [sleep, "1000"]}\ndata: state\n'
         path.write_text(text)
         peer.kith("apply", str(path), "--wait")

@@ -43,7 +43,7 @@ def begin_fetch(cluster, name):
     """Returns the pid of its kith-run. The registry must be paused."""
     peer = cluster.peers[0]
     others = set(peer.runners())
-    file = Path(cluster.folder, name + ".yaml")
+    file = Path(cluster.directory, name + ".yaml")
     file.write_text(f'service: {name}\nrun: {{image: "{REGISTRY}/{name}:1", exec: [sleep, "1000"]}}\n')
     peer.kith("apply", str(file))
     wait("the fetch", lambda: any("fetching" in instance["reason"] for instance in peer.ask("instances", name)), 60)
@@ -87,13 +87,13 @@ def cancelled_while_the_container_is_created(cluster):
 def main():
     images.need()
     with Cluster(1, net=NET) as cluster:
-        directory = Path(cluster.folder)
+        directory = Path(cluster.directory)
         cluster.gate = directory / "gate"
         (directory / "bin").mkdir()
         (directory / "bin/runc").write_text(SLOW_RUNC.format(gate=cluster.gate, runc=shutil.which("runc")))
         (directory / "bin/runc").chmod(0o755)
         os.environ["PATH"] = f"{directory}/bin:{os.environ['PATH']}"
-        cluster.registry = images.Registry(cluster.folder, REGISTRY)
+        cluster.registry = images.Registry(cluster.directory, REGISTRY)
         for name in ("fetched", "created"):
             images.write_image(str(directory / "layout"), name, [images.layer({"name": name})], {"Env": ["PATH=/bin"]})
             cluster.registry.push(str(directory / "layout"), name, name + ":1")
