@@ -6274,6 +6274,9 @@ components:
         missing:
           type: boolean
           description: The host has shut down without `kith host leave`, and is expected back.
+        rebooting:
+          type: boolean
+          description: The host is missing because `kith host reboot` has shut it down, and still waits for it.
         reboot_required:
           type: boolean
           description: An installed update takes effect only after a reboot.

@@ -22,6 +22,9 @@ static void check_host(struct findings *f, const struct member_info *m)
         findings_add(f, FINDING_WARNING, "hosts",
                      "Its daemon is expected back. Its instances keep running.",
                      BYTES_FMT " is restarting", BYTES_ARG(m->name));
+    else if (m->rebooting)
+        findings_add(f, FINDING_WARNING, "hosts", "The round of reboots waits for it.",
+                     BYTES_FMT " is rebooting", BYTES_ARG(m->name));
     else if (m->missing)
         findings_add(f, FINDING_FAILED, "hosts",
                      FINDINGS_ADVICE(f,

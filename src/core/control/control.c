@@ -687,6 +687,11 @@ kith_time control_grace_end(const struct control *c)
     return host_grace_end(&c->local_instances);
 }
 
+struct ulid control_rebooting_host(const struct control *c)
+{
+    return c->context.rebooting.hands_over ? c->context.rebooting.node : (struct ulid){0};
+}
+
 bool control_is_halting(const struct control *c)
 {
     return c->context.halting;

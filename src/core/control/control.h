@@ -102,6 +102,8 @@ kith_time control_grace_end(const struct control *c);
 /* Returns whether `kith stop --all` was run after this daemon started, so that the daemon must exit once nothing
  * runs. */
 bool control_is_halting(const struct control *c);
+/* The host that a round of reboots takes down and waits for, or zero. */
+struct ulid control_rebooting_host(const struct control *c);
 void control_on_timer(struct control *c, struct turn *t);
 kith_time control_deadline(const struct control *c);
 void control_add_counters(const struct control *c, const struct turn *t, struct info *ret,

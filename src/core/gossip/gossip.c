@@ -40,7 +40,8 @@ struct gossip {
     struct reaper reaper;
     struct tombstone_gc tombstone_gc;
     struct deferred_response deferred; /* result of the latest frame's command */
-    bool has_entered_cluster;          /* enter_cluster() has run */
+    struct ulid rebooting;
+    bool has_entered_cluster; /* enter_cluster() has run */
 };
 
 static bool is_suspected(void *arg, const struct ulid *id)
@@ -225,12 +226,18 @@ static bool receive_from_member(struct gossip *g, struct turn *t, const struct i
            loadcast_receive(g->load, t, in);
 }
 
+void gossip_set_rebooting(struct gossip *g, struct ulid node)
+{
+    g->rebooting = node;
+}
+
 bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in)
 {
     const struct gossip_request request = {.core = &g->core,
                                            .admit = g->admit,
                                            .joiner = g->joiner,
                                            .detect = g->detect,
+                                           .rebooting = &g->rebooting,
                                            .deferred = &g->deferred};
     buf_reset(&g->deferred.changed);
     bool handled = admit_receive(g->admit, t, in) || joiner_receive(g->joiner, t, in) ||

@@ -33,6 +33,8 @@ bool gossip_authenticate(struct gossip *g, struct turn *t, const struct event_fr
 void gossip_refuse_garbage(struct gossip *g, struct turn *t, const struct event_frame *frame,
                            const char *why);
 
+/* Names the host whose absence is planned, for the list of members. Zero: none. */
+void gossip_set_rebooting(struct gossip *g, struct ulid node);
 /* Returns false if the message kind is not handled here. */
 bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in);
 /* Call after every frame, whichever part handled it. Deals with received rows that lack their owner's signature. */

@@ -270,6 +270,8 @@ static bool receive_gossip(struct peer *p, struct turn *t, const struct incoming
 {
     struct ack ack;
     struct bytes changed;
+    if (in->envelope->kind == WIRE_GET_MEMBERS)
+        gossip_set_rebooting(p->gossip, control_rebooting_host(p->control));
     if (!gossip_receive(p->gossip, t, in))
         return false;
     if (in->envelope->kind == WIRE_PROBE && gossip_is_sender_unresponsive(p->gossip, in))

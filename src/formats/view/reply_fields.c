@@ -83,7 +83,7 @@ static json_t *member_state_cell(const void *item)
 
     buf_str(&text, member_state_label(m->state, m->return_by_ms > 0));
     if (m->missing)
-        buf_str(&text, " (missing)");
+        buf_str(&text, m->rebooting ? " (rebooting)" : " (missing)");
     if (m->reboot_required && m->state == MEMBER_STATE_ALIVE)
         buf_str(&text, " (needs a reboot)");
     if (m->drained)
@@ -122,6 +122,7 @@ static const struct column member_items[] = {
     {.name = "capacity", .title = "CAPACITY", .wide = true, .field = "capacity"},
     {.name = "drained", .field = "drained"},
     {.name = "missing", .field = "missing"},
+    {.name = "rebooting", .field = "rebooting"},
     {.name = "reboot_required", .field = "reboot_required"},
     {.name = "rests_until",
      .title = "RESTS_UNTIL",

@@ -65,6 +65,14 @@ def halt(server):
     server.power_off(sync=True)
 
 
+def read_status(shop):
+    """Whatever its exit status."""
+    try:
+        return shop.hosts.kith("status")
+    except Failed as error:
+        return str(error)
+
+
 def play_init(shop, is_over, stays_away=False):
     """Reboots the servers that have the order, until is_over(). Returns their names."""
     rebooted = []
@@ -75,6 +83,7 @@ def play_init(shop, is_over, stays_away=False):
             expect(f"{server.name} is in DNS at its reboot", server.address in shop.knot.addresses(NAME), False)
             rebooted.append(server.name)
             halt(server)
+            wait("the planned absence in the status", lambda gone=server: f"{gone.name} is rebooting" in read_status(shop), 30, 0.5)
             if not stays_away:
                 shop.reboot(server)
         with contextlib.suppress(Failed):
@@ -153,7 +162,7 @@ def a_host_that_stays_away_stops_the_round(shop):
     (name,), operation = run_round(shop, "--all", "--timeout", "90s", stays_away=True)
     expect_in("the error", f"{name} has not returned", operation["error"])
     wait("the alert", lambda: any("reboot-stopped" in body for body in Webhook.bodies), 90, 0.5)
-    expect_in("the status", name, shop.refusal("status"))
+    expect_in("the status", f"{name} has shut down, and is missing", shop.refusal("status"))
     expect("the records", shop.knot.addresses(NAME), {server.address for server in shop.working()})
     shop.reboot(shop.named(name))
     await_all_records(shop)

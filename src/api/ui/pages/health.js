@@ -7,7 +7,7 @@
  *     host: string | null, started: string | null, ended: string | null, id: string | null, reason: string}} Run of a job, all null while there was none
  * @typedef {{id: string, service: string, node: string, node_name: string, node_state: string, state: string, health: string, addr: string,
  *     ports: Record<string, number>, restarts: number, slot: string, started: string, reason: string}} Instance
- * @typedef {{id: string, name: string, addr: string, state: string, missing?: boolean, drained: boolean, rests_until: string | null, tags: Record<string, string>}} Member
+ * @typedef {{id: string, name: string, addr: string, state: string, missing?: boolean, rebooting?: boolean, drained: boolean, rests_until: string | null, tags: Record<string, string>}} Member
  * @typedef {import("./parts.js").Tone} Tone
  */
 
@@ -63,7 +63,9 @@ const HOSTS = {
 };
 
 /** @param {Member} m */
-export function hostState({state, missing}) {
+export function hostState({state, missing, rebooting}) {
+    if (rebooting)
+        return {tone: /** @type {Tone} */ ("wait"), word: "rebooting"};
     return missing ? {tone: /** @type {Tone} */ ("bad"), word: "missing"} : HOSTS[state] || {tone: "wait", word: state};
 }
 

@@ -100,6 +100,7 @@ static void fill_member_info(const struct gossip_request *r, const struct turn *
     ret->clock_offset_ms = m->row->clock_offset_ms;
     ret->version = m->row->version;
     ret->missing = member_is_missing(m);
+    ret->rebooting = ret->missing && ulid_equal(r->rebooting, &m->id);
     ret->reboot_required = m->row->reboot_required;
     ret->architecture = m->row->architecture;
 }

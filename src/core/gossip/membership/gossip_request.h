@@ -20,6 +20,7 @@ struct gossip_request {
     struct admit *admit;
     struct joiner *joiner;
     const struct detect *detect;
+    const struct ulid *rebooting;       /* see gossip_set_rebooting() */
     struct deferred_response *deferred; /* output, owned by the caller */
 };
 
