@@ -8,16 +8,22 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
+#include <signal.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define ENV_MAX      12
 #define LIST_TRIES   2
 #define LOCK_TRIES   10u
 #define LOCK_WAIT_US 2000000u /* the random delay is at most this times the attempt's number */
+#define REAP_POLL_US 50000u
+#define UNLOCK_US    (30 * KITH_SEC)
 
 /* ---- how restic is called ---- */
 
@@ -222,8 +228,10 @@ static int run_with_either_password(struct restic *r, struct subprocess *call,
     return run_once(r, call, arguments);
 }
 
+/* ---- locks ---- */
+
 /* `restic unlock` removes only the locks of processes that have ended. Other replicas use the repository too. */
-bool restic_run(struct restic *r, struct subprocess *call)
+static bool run_when_unlocked(struct restic *r, struct subprocess *call)
 {
     const char *const *arguments = call->argv;
     struct subprocess unlock = {.timeout_us = RESTIC_QUICK_US};
@@ -235,6 +243,63 @@ bool restic_run(struct restic *r, struct subprocess *call)
         usleep(randombytes_uniform(tries * LOCK_WAIT_US));
     }
     return call->status == 0 || fail_restic(r, call);
+}
+
+static bool takes_lock(const char *const *arguments)
+{
+    while (*arguments && strcmp(*arguments, "--no-lock") != 0)
+        arguments++;
+    return !*arguments;
+}
+
+/* Unlocks the repository once the socket closes. It keeps none of the task's locks and pipes, for which others wait. */
+static void run_lock_guard(struct backup_job *job, int from)
+{
+    int null = open("/dev/null", O_WRONLY);
+    struct restic r;
+    pid_t pid = 0;
+
+    if (null < 0 || dup2(from, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0 ||
+        dup2(null, STDERR_FILENO) < 0)
+        return;
+    closefrom(STDERR_FILENO + 1);
+    while (recv(STDIN_FILENO, &pid, sizeof(pid), 0) > 0)
+        continue;
+    if (!pid || !restic_open(&r, job))
+        return;
+    /* To restic, a process that has not been reaped is alive. */
+    for (kith_time until_us = clock_now_us() + UNLOCK_US;
+         kill(pid, 0) == 0 && clock_now_us() < until_us;)
+        usleep(REAP_POLL_US);
+    (void)run_with_either_password(&r, &(struct subprocess){.timeout_us = UNLOCK_US},
+                                   (const char *[]){"unlock", "--no-cache", NULL});
+}
+
+/* A restic that is killed, alone or with this task, leaves its lock behind. Only this host can tell that its process has
+ * ended. Any other would wait for 30 minutes, and so fail the backups after a move, a reboot or a takeover. */
+bool restic_run(struct restic *r, struct subprocess *call)
+{
+    int ends[2];
+
+    if (!takes_lock(call->argv) || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+        return run_when_unlocked(r, call);
+    pid_t guard = spawn_fork(/* death_signal= */ 0);
+
+    if (guard == 0) {
+        run_lock_guard(r->job, ends[0]);
+        _exit(0);
+    }
+    close(ends[0]);
+    if (guard > 0)
+        setpgid(guard, guard); /* kithd kills the task's process group */
+    call->pid_socket = ends[1];
+    bool ok = run_when_unlocked(r, call), was_killed = call->status < 0 || call->status > 128;
+
+    if (guard > 0 && !was_killed && kill(guard, SIGKILL) == 0)
+        waitpid(guard, NULL, 0);
+    close(ends[1]);
+    call->pid_socket = 0;
+    return ok;
 }
 
 /* ---- snapshots ---- */

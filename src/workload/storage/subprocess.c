@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -27,11 +28,14 @@ struct run {
     size_t relayed_bytes;  /* since the last call of `pace` */
 };
 
-static void confine_child(const void *arg)
+static void prepare_child(const void *arg)
 {
     const struct subprocess *p = arg;
     struct path_limit limit = {.writable = {p->writable}};
+    pid_t pid = getpid();
 
+    if (p->pid_socket)
+        (void)send(p->pid_socket, &pid, sizeof(pid), MSG_NOSIGNAL);
     if (p->is_expendable)
         oom_score_write(/* pid= */ 0, oom_score_clamp(OOM_SCORE_OTHER));
     if (p->writable && !path_limit_apply(&limit)) {
@@ -98,7 +102,7 @@ static struct spawn_result run_program(struct run *r)
                 SPAWN_ERROR_PIPE, STDIN_FILENO, STDOUT_FILENO},
         .fds_n = p->keeps_streams ? 5 : 3,
         .death_signal = SIGKILL,
-        .before_exec = confine_child,
+        .before_exec = prepare_child,
         .arg = p,
     };
     struct spawn_monitor monitor = {

@@ -19,6 +19,7 @@ struct subprocess {
     bool keeps_streams; /* the caller's standard input and output are its descriptors 3 and 4 */
     bool is_expendable; /* it may need much memory, so the OOM killer takes it before a database */
     const char *writable; /* if set, the only directory that it can write to (path_limit.h) */
+    int pid_socket;       /* if set, it gets the program's pid before that starts */
     kith_time timeout_us; /* 0: none */
     size_t output_max;    /* 0: 64 MiB */
     /* If set, the caller's standard input is relayed to the program, and this is called after every

@@ -113,6 +113,24 @@ def a_killed_daemon_leaves_nothing_paused(lab):
     back_up(lab, "counter")
 
 
+def a_killed_restic_leaves_no_lock(lab):
+    """No other host could remove its lock for 30 minutes, so backups would fail after a move, a reboot or a takeover."""
+    peer, locks, endless = lab.holder("counter"), lab.target / "counter/locks", lab.directory / "endless"
+    os.mkfifo(endless)
+    hang = 'case " $* " in *" backup "*) echo $$ >%s.pid; exec %s "$1" "$2" backup --stdin <>%s;; esac'
+    for kill in (lambda: os.kill(int(endless.with_suffix(".pid").read_text()), signal.SIGKILL), peer.kill):
+        with wrapped("restic", hang % (endless, shutil.which("restic"), endless)):
+            lab.kith("backups", "run", "counter", "--detach")
+            wait("the lock", lambda: list(locks.glob("?" * 64)), 120)
+            kill()
+            wait("the removal of the lock", lambda: not list(locks.iterdir()), 30)
+        if not peer.process:
+            peer.start()
+            lab.cluster.wait_alive(60)
+        wait("the outcome", lambda: lab.status("counter")["outcome"] == "failed", 60)
+        back_up(lab, "counter")
+
+
 def a_killed_daemon_completes_a_restore(lab):
     """kithd dies while it waits for the service to stop. The next one replaces the data before the service starts."""
     peer, data = lab.holder("counter"), lab.data("counter")
@@ -291,9 +309,9 @@ def main():
         cluster.start().wait_alive(60)
         lab.kith("backups", "init")
         steps = [writes_through_mmap_are_captured, a_pause_is_bounded_and_fails_no_check, a_killed_daemon_leaves_nothing_paused,
-                 a_killed_daemon_completes_a_restore, a_hanging_host_cancels_a_restore, a_lost_repository_is_not_created_again,
-                 wrong_passwords_commands_and_damage_change_nothing, replicas_share_a_repository, full_disks_are_reported,
-                 sftp_is_a_target, s3_is_a_target]
+                 a_killed_restic_leaves_no_lock, a_killed_daemon_completes_a_restore, a_hanging_host_cancels_a_restore,
+                 a_lost_repository_is_not_created_again, wrong_passwords_commands_and_damage_change_nothing,
+                 replicas_share_a_repository, full_disks_are_reported, sftp_is_a_target, s3_is_a_target]
         return story(*on(lab, *[s for s in steps if not sys.argv[2:] or s.__name__ in sys.argv[2:]]))
 
 
