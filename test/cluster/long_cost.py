@@ -25,6 +25,7 @@ DOUBTFUL = 10.5  # from this ratio on, a case is measured again
 PARSER_ROUNDS = 6
 # A smaller growth counts as this much, or noise would decide. The daemon's count includes its timers and threads.
 PARSER_NOISE, ROUTE_NOISE = 2000, 100000
+UNCACHED = 250  # services whose specifications exceed CACHE_MAX of spec_cache.c. Fewer stay decoded, and are cheaper each
 IDLE = 500000  # instructions between two dumps
 # Work that the clock starts is not counted: a request would get more of it the more the machine is loaded.
 PERIODIC = ("control_on_sample", "control_on_measurements", "shell_host_sample", "host_metrics_sample", "usage_sample",
@@ -195,8 +196,8 @@ def by_services(readers, samples, count):
     counts = {route: [] for route in readers}
     with Cluster(1, build=RELEASE) as cluster:
         daemon = Daemon(cluster)
-        for n in (45, 90, 495):  # the daemon keeps about 35 specifications decoded, so fewer services are cheaper each
-            services = each(n, "---\nservice: s@\ncount: 0\nrun: {exec: [a]}\n")
+        for prefix, n in (("s", UNCACHED), ("t", 45), ("u", 405)):
+            services = each(n, "---\nservice: " + prefix + "@\ncount: 0\nrun: {exec: [a]}\n")
             done = kith_as(daemon.peer, None, "apply", "-", "--timeout", "2m", text=services)
             expect(done.stdout, done.returncode, 0)
             daemon.wait_idle()
