@@ -270,6 +270,8 @@ def it_ends_before_production_runs_short(lab):
     print(f"at least {min(free) >> 20} MiB stayed free")
     expect("the reserve has stayed free", min(free) > shutil.disk_usage(data).total // 20, True)
     lab.await_removal()
+    # The space of the removed clone may return later, and would let the next one fit.
+    wait("the clone's space", lambda: shutil.disk_usage(data).free > free[0] - (20 << 20), PATIENCE_S, 0.3)
 
     lab.write_notes("sleep 9999")
     lab.run("exec", "notes-app", "--", "dd", "if=/dev/urandom", "of=/data/large", "bs=1M", "count=100", "conv=fsync")
