@@ -28,11 +28,14 @@ def forget(build: Path) -> None:
 
 
 def parse_lcov(text: str, root: str) -> Lines:
+    """A path may lead through the build directory, even through that of another checkout if ccache had the object."""
     lines: Lines = {}
     for record in text.split("SF:")[1:]:
-        path = record.partition("\n")[0].removeprefix(root + "/")
+        path = record.partition("\n")[0].rpartition("/../")[2].removeprefix(root + "/")
         if path.startswith("src/"):
-            lines[path] = {int(number): count != "0" for number, count in re.findall(r"^DA:(\d+),(\d+)", record, re.M)}
+            found = lines.setdefault(path, {})
+            for number, count in re.findall(r"^DA:(\d+),(\d+)", record, re.M):
+                found[int(number)] = found.get(int(number), False) or count != "0"
     return lines
 
 

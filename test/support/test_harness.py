@@ -347,6 +347,11 @@ class LineCoverage(unittest.TestCase):
                   "SF:/top/test/t.c\nDA:1,1\nend_of_record\nSF:/top/build/src/gen.c\nDA:1,0\nend_of_record\n")
         self.assertEqual(coverage.parse_lcov(report, "/top"), {"src/a.c": {3: False, 4: True}})
 
+    def test_a_source_counts_once_under_all_its_paths(self):
+        report = ("SF:/top/build/../src/a.h\nDA:3,0\nDA:4,1\nDA:5,0\nend_of_record\n"
+                  "SF:/other/build/../src/a.h\nDA:3,2\nDA:4,0\nDA:5,0\nend_of_record\n")
+        self.assertEqual(coverage.parse_lcov(report, "/top"), {"src/a.h": {3: True, 4: True, 5: False}})
+
     def test_new_lines_are_those_that_git_reports_as_added(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         draw, wanted = random.Random(1), {}
