@@ -1,5 +1,6 @@
 #include "core/control/host/local_migration.h"
 
+#include "core/control/host/lifecycle.h"
 #include "core/control/services/run_grants.h"
 #include "core/control/stacks/migration_lock.h"
 #include "core/control/stacks/migration_snapshots.h"
@@ -64,6 +65,45 @@ static bool awaits_snapshot(const struct catalog *c, const struct turn *t, const
     return v != NULL;
 }
 
+/* Returns the last holder of the lock, if that has succeeded with the present version. */
+static const struct instance *find_successful_run(const struct catalog *c, const struct turn *t,
+                                                  const struct service *s)
+{
+    struct job_run lock = migration_lock_read(t->state, &s->id);
+    const struct instance *i, *found = NULL;
+    struct arena mem = {0};
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!i->succeeded || !instance_is_done(i) || !node_is_alive(c, instance_node(i)))
+            continue;
+        const struct instance_row *row = instance_decode(i, &mem);
+
+        if (row->attempt && run_grants_same_series(row->attempt, lock.attempt) &&
+            row->started_ms > start_order_takeover_ms(c, s))
+            found = i;
+    }
+    arena_deinit(&mem);
+    return found;
+}
+
+/* The slot can be placed anew while its migration runs, as when a partition heals. */
+static bool adopt_result(struct local_instances *locals, struct context *c, struct turn *t,
+                         const struct service *s, struct local_instance *i)
+{
+    const struct instance *run = find_successful_run(&c->catalog, t, s);
+
+    if (!run || ulid_equal(instance_id(run), &i->id) ||
+        !ulid_equal(&i->spec_id, instance_spec(run)))
+        return false;
+    local_instance_set_reason(i, "has completed on " BYTES_FMT,
+                              BYTES_ARG(node_name(&c->catalog, instance_node(run))));
+    i->exit_status = 0;
+    i->done = true;
+    i->ended_ms = t->wall_us / KITH_MS;
+    lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
+    return true;
+}
+
 static bool awaits_lock(struct local_instances *locals, const struct catalog *c, struct turn *t,
                         const struct service *s, struct local_instance *i)
 {
@@ -98,6 +138,9 @@ bool local_migration_must_wait(struct local_instances *locals, struct context *c
                                struct local_instance *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    if (migration_lock_applies(s) && adopt_result(locals, c, t, s, i))
+        return true;
     bool waits = is_past(&c->catalog, s, i) || awaits_previous_run(&c->catalog, s, i) ||
                  awaits_snapshot(&c->catalog, t, s, i) ||
                  (migration_lock_applies(s) && (awaits_earlier_release(&c->catalog, t, s, i) ||

@@ -4,7 +4,8 @@
  * (stacks/migration_lock.h). Restarts after a failed exit keep the lock. */
 #include "core/control/host/local_instance.h"
 
-/* For PHASE_IDLE, when the other preconditions are met. Always false for other services. */
+/* For PHASE_IDLE, when the other preconditions are met. Always false for other services. An instance whose work
+ * another one has completed ends here with that result. */
 bool local_migration_must_wait(struct local_instances *locals, struct context *c, struct turn *t,
                                struct local_instance *i);
 /* Of two concurrent deploys, the one that loses may win the migration's row until the newest release repairs it. A run

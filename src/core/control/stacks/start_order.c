@@ -134,8 +134,29 @@ static bool has_lost_to(const struct catalog *c, const struct service *s,
                    !ulid_equal(&e->previous_version, &applied)));
 }
 
-/* Whether an automatic rollback has selected a version of an unfinished release, which has never run. That happens if
- * concurrent deploys have both created the service, and lasts until the open release is reverted. */
+/* Whether the service's version has arrived after the revert of `failed`, from a deploy that never went live. */
+static bool was_missed_by_revert(const struct catalog *c, const struct service *s,
+                                 const struct release_row *failed, uint64_t awaited_release,
+                                 struct arena *mem)
+{
+    const struct release_service *e = release_find_service(failed, s->row.name);
+
+    if (!e || failed->stage != RELEASE_STAGE_FAILED || !failed->fallback ||
+        ulid_equal(&e->previous_version, &s->row.spec))
+        return false;
+    struct releases all = releases_read(c->state, failed->stack, mem);
+
+    for (const struct release_row *r = all.items; r < all.items + all.count; r++) {
+        e = release_find_service(r, s->row.name);
+        if (r->stage == RELEASE_STAGE_LIVE &&
+            (r->order == awaited_release || (e && ulid_equal(&e->version, &s->row.spec))))
+            return false;
+    }
+    return true;
+}
+
+/* Whether an automatic rollback has selected a version of an unfinished release, which has never run. That happens
+ * after concurrent deploys, and lasts until the newest release has reverted that version too. */
 static bool is_untried_fallback(const struct catalog *c, const struct service *s,
                                 uint64_t awaited_release, struct arena *mem)
 {
@@ -147,7 +168,9 @@ static bool is_untried_fallback(const struct catalog *c, const struct service *s
     const struct release_row *newest = release_read_newest(c->state, stack, mem);
     const struct release_row *live = release_read_live(c->state, stack, mem);
 
-    return live && release_is_open(newest) && awaited_release > live->order;
+    return live &&
+           (release_is_open(newest) ? awaited_release > live->order
+                                    : was_missed_by_revert(c, s, newest, awaited_release, mem));
 }
 
 /* Rows arrive in any order, so a version may be here before the migration that was deployed with it. After
