@@ -12,8 +12,8 @@ void queue_report_add(json_t *report, const struct reported_queue *q)
 {
     json_object_set_new(json_object_get(report, "queues"), q->name,
                         json_pack("{s:i, s:b, s:I, s:I}", "status", (int)q->status, "exported",
-                                  q->is_exported, "oldest_ms", (json_int_t)q->oldest_ms, "kept_ms",
-                                  (json_int_t)q->kept_ms));
+                                  q->is_exported, "oldest_ms", (json_int_t)q->oldest_ms,
+                                  "kept_since_ms", (json_int_t)q->kept_since_ms));
     const struct queue_contents *c = &q->contents;
     json_t *queue = json_object_get(json_object_get(report, "queues"), q->name);
 
@@ -76,12 +76,14 @@ struct result_horizon queue_report_horizon(json_t *report, struct bytes owner, i
     struct arena mem = {0};
     json_t *queues = json_object_get(report, "queues"), *queue;
     const json_t *results = json_object_get(queues, queue_stream_results_name(owner, &mem));
-    int64_t kept_ms = json_integer_value(json_object_get(results, "kept_ms"));
-    struct result_horizon ret = {
-        .kept_since_ms = report ? now_ms - (results ? kept_ms : RESULT_RETENTION / KITH_MS) : 0};
+    /* It does not advance between audits, because a full stream evicts only when results arrive. */
+    struct result_horizon ret = {.kept_since_ms =
+                                     json_integer_value(json_object_get(results, "kept_since_ms"))};
     const char *name;
 
     arena_deinit(&mem);
+    if (report && !results)
+        ret.kept_since_ms = now_ms - RESULT_RETENTION / KITH_MS;
     json_object_foreach(queues, name, queue)
     {
         int64_t oldest_ms = json_integer_value(json_object_get(queue, "oldest_ms"));

@@ -26,8 +26,8 @@ struct reported_queue {
     const char *name; /* STACK:NAME, BUS_CALLS, or that of a stream of results */
     enum queue_status status;
     bool is_exported;
-    int64_t oldest_ms; /* as in `struct queue_state` */
-    int64_t kept_ms;   /* for how long a stream of results keeps them; otherwise 0 */
+    int64_t oldest_ms;     /* as in `struct queue_state` */
+    int64_t kept_since_ms; /* of a stream of results, as in `struct result_horizon`; otherwise 0 */
     struct queue_contents contents;
 };
 

@@ -197,7 +197,7 @@ static void audit_results(struct pass *p, const char *name, const json_t *info)
     }
     p->now->queues[p->now->queues_n++] = (struct audited_queue){
         .found = {.name = arena_str(&p->now->mem, bytes_str(name)),
-                  .kept_ms = now_ms - queue_stream_results_kept_since_ms(info, now_ms)},
+                  .kept_since_ms = queue_stream_results_kept_since_ms(info, now_ms)},
         .last_seq = state.last_seq,
         .undeclared_us = since_us};
 }

@@ -1,6 +1,7 @@
 /* The streams of declared queues and of results. */
 #include "addons/bus/jobs/queue_stream.h"
 
+#include "addons/bus/jobs/queue_report.h"
 #include "lib/base/rehearsal_names.h"
 #include "lib/base/subject.h"
 #include "test.h"
@@ -35,6 +36,27 @@ static void a_full_stream_keeps_results_for_a_shorter_time(void **state)
     json_object_set_new(json_object_get(info, "state"), "bytes", json_integer(128 << 20));
     assert_int_equal(queue_stream_results_kept_since_ms(info, 100000), 90123);
     json_decref(info);
+}
+
+/* The oldest result was 1 ms old at the audit. The job was queued after it, and has waited for 5 s. */
+static void a_job_is_pending_although_a_full_stream_has_only_new_results(void **state)
+{
+    (void)state;
+    struct bytes owner = bytes_str("shop");
+    struct ulid waiting = result_id_make(owner, 101000, 1, (struct job_origin){0});
+    struct ulid evicted = result_id_make(owner, 99000, 1, (struct job_origin){0});
+    json_t *report = queue_report_new();
+    struct arena mem = {0};
+
+    queue_report_add(report,
+                     &(struct reported_queue){.name = queue_stream_results_name(owner, &mem),
+                                              .kept_since_ms = 99999});
+    struct result_horizon horizon = queue_report_horizon(report, owner, 106000);
+
+    assert_int_equal(result_id_explain_absence(&waiting, owner, horizon), RESULT_PENDING);
+    assert_int_equal(result_id_explain_absence(&evicted, owner, horizon), RESULT_EXPIRED);
+    json_decref(report);
+    arena_deinit(&mem);
 }
 
 static void only_a_scratch_stack_loses_its_jobs(void **state)
@@ -75,6 +97,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_own_streams_and_consumers_are_recognized),
         cmocka_unit_test(a_full_stream_keeps_results_for_a_shorter_time),
+        cmocka_unit_test(a_job_is_pending_although_a_full_stream_has_only_new_results),
         cmocka_unit_test(unused_streams_of_results_are_deleted),
         cmocka_unit_test(only_a_scratch_stack_loses_its_jobs),
     };
