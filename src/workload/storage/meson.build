@@ -20,6 +20,7 @@ kith_storage = static_library(
         'pool_older.c',
         'pool_plain.c',
         'pool_probe.c',
+        'pool_readers.c',
         'pool_rsync.c',
         'pool_set.c',
         'pool_snapshots.c',

@@ -5,6 +5,7 @@
 #include "lib/os/disk_usage.h"
 #include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_readers.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/subprocess.h"
 
@@ -90,6 +91,8 @@ bool pool_clone_run(struct backup_job *job)
     lineage_make_parents(path);
     if (!pool_subvolume_pin(snapshot))
         return backup_job_fail(job, "%s is missing", snapshot);
+    if (!pool_readers_await_turn(&s.pool, snapshot, POOL_READER_FILES))
+        return false;
     if (ulid_is_zero(&to.set) ? !has_space_for(&s, source) || !copy_tree(job, source, draft)
                               : !copy_into_set(&s, source, draft))
         return false;

@@ -4,6 +4,7 @@
 #include "lib/os/file.h"
 #include "workload/storage/pool_older.h"
 #include "workload/storage/pool_plain.h"
+#include "workload/storage/pool_readers.h"
 #include "workload/storage/pool_rsync.h"
 #include "workload/storage/subprocess.h"
 
@@ -56,9 +57,14 @@ bool pool_transfer_send(struct pool_set *s)
     if (!pool_subvolume_pin(snapshot))
         return backup_job_fail(s->job, "the snapshot %s",
                                s->order->saved ? "is missing" : "has been replaced by a newer one");
+    bool is_plain = s->pool.no_btrfs_reason || strcmp(kind, KIND_BTRFS) != 0;
+
+    if (!pool_readers_await_turn(&s->pool, snapshot,
+                                 is_plain ? POOL_READER_FILES : POOL_READER_SEND))
+        return false;
     if (s->order->for_realm)
         pool_set_record_sent(s, &parent);
-    if (s->pool.no_btrfs_reason || strcmp(kind, KIND_BTRFS) != 0)
+    if (is_plain)
         return pool_rsync_send(s, &parent);
     puts(KIND_BTRFS);
     fflush(stdout);

@@ -288,14 +288,20 @@ class CopyCluster(Cluster):
             os.unlink(peer.data + ".img")
         super().__exit__(kind, *more)
 
+    def show_logs(self, lines: int = 15) -> None:
+        self.report()
+        super().show_logs(lines)
+
     def report(self) -> None:
         """The disks are deleted at the end, so a failure prints what the cluster knows."""
-        with contextlib.suppress(Failed, IndexError, subprocess.TimeoutExpired):
-            asked = [["volumes"], ["events", "-n", "60"]]
-            asked += [["logs", name, "-n", "25"] for volume in self.running()[0].ask("volumes") for name in volume["services"]]
-            for words in asked:
-                done = self.run(*words, check=False)
-                print("--- kith %s\n%s%s" % (" ".join(words), done.stdout, done.stderr), file=sys.stderr)
+        for peer in self.running():  # the first may be paused
+            with contextlib.suppress(Failed, subprocess.TimeoutExpired):
+                asked = [["volumes"], ["events", "-n", "60"]]
+                asked += [["logs", name, "-n", "25"] for volume in peer.ask("volumes") for name in volume["services"]]
+                for words in asked:
+                    done = peer.kith(*words, check=False)
+                    print("--- kith %s\n%s%s" % (" ".join(words), done.stdout, done.stderr), file=sys.stderr)
+                return
 
     def wait_alive(self, seconds: float, peers: Any = None, names: Any = None) -> None:
         """A host that has returned lists the volumes where they were until it has caught up."""
