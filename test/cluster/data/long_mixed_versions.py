@@ -2,7 +2,6 @@
 """A volume with automatic failover never has two writers during an upgrade from 0.3.0, whose build is in $KITH_BUILD_0_3_0."""
 import contextlib
 import os
-import pathlib
 import signal
 import sys
 import threading
@@ -48,7 +47,7 @@ class MixedCluster(CopyCluster):
             for peer in [peer for peer in left if os.path.ismount(peer.pool)]:
                 uuid = sh("findmnt", "--noheadings", "--output=UUID", peer.pool).strip()
                 with contextlib.suppress(FileNotFoundError):  # findmnt may not know the UUID yet
-                    pathlib.Path("/sys/fs/btrfs", uuid, "bdi/read_ahead_kb").write_text("0")
+                    Path("/sys/fs/btrfs", uuid, "bdi/read_ahead_kb").write_text("0")
                     left.remove(peer)
 
     def switch_version(self, peer, is_upgraded=True):

@@ -86,7 +86,7 @@ static const struct instance *find_successful_run(const struct catalog *c, const
     return found;
 }
 
-/* The slot can be placed anew while its migration runs, as when a partition heals. */
+/* The slot can be placed again while its migration runs, as when a partition heals. */
 static bool adopt_result(struct local_instances *locals, struct context *c, struct turn *t,
                          const struct service *s, struct local_instance *i)
 {
