@@ -18,7 +18,7 @@ bool pool_readers_conflict(const char *release)
     return strverscmp(release, "6.17") >= 0;
 }
 
-/* Locks the snapshot's directory, because a lock on the snapshot itself is a pin, which its use as a parent takes too. */
+/* Locks the directory above the snapshot. A lock on the snapshot is a pin, which its use as a parent takes too. */
 bool pool_readers_await_turn(struct pool *p, const char *snapshot, enum pool_reader reader)
 {
     struct utsname system;

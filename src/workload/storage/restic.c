@@ -275,7 +275,7 @@ static void run_lock_guard(struct backup_job *job, int from)
                                    (const char *[]){"unlock", "--no-cache", NULL});
 }
 
-/* A restic that is killed, alone or with this task, leaves its lock behind. Only this host can tell that its process has
+/* A restic that is killed, alone or with this task, leaves its lock behind. Only this host can tell that it has
  * ended. Any other would wait for 30 minutes, and so fail the backups after a move, a reboot or a takeover. */
 bool restic_run(struct restic *r, struct subprocess *call)
 {
