@@ -144,7 +144,8 @@ def logs_of_a_service_are_those_of_all_its_instances():
         command = [cluster.program("kith"), "-a", peer.socket, "logs", "never"]
         wait("why it has not started", lambda: "cannot run /nothing/there" in subprocess.run(command, capture_output=True, text=True, check=False).stderr, 60)
         wait("what ends and ends", lambda: peer.kith("logs", "ends").count("begins") > 2, 60)
-        must("two lines of it", peer.kith("logs", "ends", "-n", "2") == "begins\nbegins\n")
+        outputs = {peer.kith("logs", "ends", "-n", "2") for _ in range(150)}  # it keeps printing between the requests
+        must("two lines of it: %s" % outputs, outputs == {"begins\nbegins\n"})
         command = [cluster.program("kith"), "-a", peer.socket, "logs", "many", "-f", "-n", "1"]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as logs:
             try:

@@ -117,6 +117,7 @@ void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines
         struct log_page page =
             response->page ? *response->page : parse_legacy_page(f, response, conn->mem);
 
+        f->end_offset = f->end_offset ? f->end_offset : page.end;
         f->next_offset = response->next;
         for (uint32_t i = page.records_n; i-- > 0 && lines > 0; lines -= !page.records[i].gap)
             f->next_offset = page.records[i].offset;

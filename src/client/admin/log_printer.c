@@ -164,7 +164,14 @@ static const struct log_record *peek_record(struct printer *p, struct log_source
     while (fetch_more && f->cursor == f->count && f->more && f->next_offset < f->end_offset &&
            p->status == KITH_DONE)
         fetch_page(p, s);
-    return f->cursor < f->count && p->status == KITH_DONE ? &f->records[f->cursor] : NULL;
+    if (f->cursor == f->count || p->status != KITH_DONE)
+        return NULL;
+    const struct log_record *r = &f->records[f->cursor];
+    /* It was printed after the last lines had been counted. */
+    bool is_surplus =
+        p->options.has_lines && !p->options.follows && !r->gap && r->offset >= f->end_offset;
+
+    return is_surplus ? NULL : r;
 }
 
 /* Prints the current pages in time order. With `fetch_more`, continues with the following pages. */
