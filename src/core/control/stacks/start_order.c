@@ -118,7 +118,7 @@ static bool has_started(const struct service *s, const struct ulid *version)
     return started;
 }
 
-/* Whether the release of the migration is about to replace or remove the version, which it has never seen. */
+/* Whether the release of the migration, or a newer one, is about to replace or remove a version it has never seen. */
 static bool has_lost_to(const struct catalog *c, const struct service *s,
                         const struct service *migration, struct arena *mem)
 {
@@ -129,7 +129,7 @@ static bool has_lost_to(const struct catalog *c, const struct service *s,
     const struct release_row *r = release_read_newest(c->state, target_spec(c, s)->stack.name, mem);
     const struct release_service *e = release_find_service(r, s->row.name);
 
-    return r && r->order == migration->row.migrates_for && r->stage == RELEASE_STAGE_ROLLING &&
+    return r && r->order >= migration->row.migrates_for && r->stage == RELEASE_STAGE_ROLLING &&
            (!e || (e->role != RELEASE_ROLE_UNTOUCHED && !ulid_equal(&e->version, &applied) &&
                    !ulid_equal(&e->previous_version, &applied)));
 }
