@@ -517,7 +517,7 @@ static void reload_service(struct catalog *c, const struct state *state, const s
     drop_if_empty(c, s);
 }
 
-static void apply_placement_row(struct catalog *c, const struct row *row)
+static void apply_placement_row(struct catalog *c, const struct row *row, kith_time now_us)
 {
     struct placement *p = NULL, *old;
     struct ulid id;
@@ -537,6 +537,7 @@ static void apply_placement_row(struct catalog *c, const struct row *row)
     if (old)
         placement_drop(c, s, old);
     if (p) {
+        p->seen_us = now_us;
         TREE_INSERT(placement_tree, &s->placements, p);
         if (is_local_placement(c, p))
             TREE_INSERT(own_placement_tree, &c->local_placements, p);
@@ -660,7 +661,7 @@ void catalog_apply_row(struct catalog *c, const struct state *state, const struc
         apply_name_row(c, row);
         return;
     case TABLE_ID_PLACEMENT:
-        apply_placement_row(c, row);
+        apply_placement_row(c, row, now_us);
         return;
     case TABLE_ID_INSTANCE:
         apply_instance_row(c, row, now_us);

@@ -39,6 +39,7 @@ struct placement {
     /* The major version and the hash of its row. */
     uint64_t epoch;
     uint64_t hash;
+    kith_time seen_us;       /* when the catalog got this version, in monotonic time */
     struct content *content; /* a reference to its row */
     struct arena mem;        /* for the row's lists; usually empty */
 };

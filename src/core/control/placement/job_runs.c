@@ -127,21 +127,11 @@ static bool place_run(struct scheduler *scheduler, struct context *c, struct tur
 
 /* ---- missed runs ---- */
 
-/* The age of a placement, whose timestamp is from its writer's wall clock; 0 if that is in the future. */
-static kith_time age_us(const struct turn *t, const struct placement *p)
-{
-    struct row row;
-
-    content_read(p->content, &row);
-    kith_time us = t->wall_us - hlc_wall_us(row.version.minor);
-
-    return us > 0 ? us : 0;
-}
-
 /* When the run became able to start: its scheduled time or, if it was queued, the end of the previous run. */
 static int64_t ready_ms(const struct job *j, const struct turn *t, int64_t run_ms)
 {
-    int64_t free_ms = j->placement ? j->now_ms - age_us(t, j->placement) / KITH_MS : 0;
+    int64_t free_ms =
+        j->placement ? j->now_ms - slot_eval_placement_age(t, j->placement) / KITH_MS : 0;
 
     return j->spec->overlap == OVERLAP_QUEUE && free_ms > run_ms ? free_ms : run_ms;
 }
@@ -197,7 +187,7 @@ static enum run_progress check_ungranted_run(struct scheduler *scheduler, struct
     schedule_check(scheduler, t, JOB_RUN_POLL_INTERVAL);
     if (!node_is_alive(&c->catalog, &p->row.node))
         return RUN_NEEDS_HOST;
-    kith_time wait_us = slot_eval_report_wait(scheduler, age_us(t, p), t->now_us);
+    kith_time wait_us = slot_eval_report_wait(scheduler, slot_eval_placement_age(t, p), t->now_us);
 
     if (i ? i->state == INSTANCE_STATE_REFUSED : wait_us == 0)
         return handle_refusal(scheduler, t, p);
@@ -290,6 +280,7 @@ static void track_placed_run(struct scheduler *scheduler, struct context *c, str
     const struct placement *p = j->placement;
     const struct job_run *run = run_grants_find(&j->grants, &p->row.instance);
     struct ulid id = p->row.instance;
+    kith_time age_us = slot_eval_placement_age(t, p);
 
     switch (run ? check_granted_run(scheduler, c, t, j, run)
                 : check_ungranted_run(scheduler, c, t, j)) {
@@ -301,8 +292,8 @@ static void track_placed_run(struct scheduler *scheduler, struct context *c, str
     case RUN_NEEDS_HOST:
         /* Delay the reassignment, or two coordinators with different views of the hosts would overwrite each other
          * in a tight loop. */
-        if (age_us(t, p) < SCHEDULER_RETRY)
-            schedule_check(scheduler, t, SCHEDULER_RETRY - age_us(t, p));
+        if (age_us < SCHEDULER_RETRY)
+            schedule_check(scheduler, t, SCHEDULER_RETRY - age_us);
         else
             (void)place_run(scheduler, c, t, j, &id, p->row.scheduled_ms,
                             "its host did not start it");

@@ -71,6 +71,12 @@ static kith_time placement_written_us(const struct placement *placement)
     return hlc_wall_us(row.version.minor);
 }
 
+kith_time slot_eval_placement_age(const struct turn *t, const struct placement *placement)
+{
+    return kith_time_max(t->wall_us - placement_written_us(placement),
+                         t->now_us - placement->seen_us);
+}
+
 /* Whether another coordinator decided too recently to be overridden. Without this delay, two coordinators that
  * disagree would overwrite each other as fast as rows replicate. */
 static bool is_in_override_delay(struct scheduler *sched, const struct catalog *c,
@@ -197,7 +203,7 @@ kith_time slot_eval_report_wait(const struct scheduler *sched, kith_time age_us,
 static bool is_report_overdue(struct scheduler *sched, const struct turn *t, struct slot_eval *eval)
 {
     kith_time wait_us =
-        slot_eval_report_wait(sched, t->wall_us - placement_written_us(eval->previous), t->now_us);
+        slot_eval_report_wait(sched, slot_eval_placement_age(t, eval->previous), t->now_us);
 
     if (eval->slot.len == SLOT_NODE_LEN || is_in_join_delay(sched, t, eval))
         return false;

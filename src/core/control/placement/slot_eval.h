@@ -84,6 +84,9 @@ struct scheduler { /* valid when zeroed */
     bool no_spare;         /* the current service has no spare instance */
 };
 
+/* The age by the writer's wall clock, but at least the time that this host has known the placement. Otherwise a writer
+ * whose clock is ahead would postpone every timeout. */
+kith_time slot_eval_placement_age(const struct turn *t, const struct placement *placement);
 /* How much longer a live host has to report on an instance that was placed `age_us` ago; 0 after the timeout. */
 kith_time slot_eval_report_wait(const struct scheduler *sched, kith_time age_us, kith_time now_us);
 

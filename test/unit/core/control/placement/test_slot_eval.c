@@ -106,6 +106,19 @@ static void test_host_that_ignores_placements_is_skipped(void **state)
     world_free(w);
 }
 
+static void test_a_placement_from_a_clock_that_is_ahead_times_out(void **state)
+{
+    (void)state;
+    unsigned sees;
+    struct world *w = with_a_still_host(0, &sees);
+
+    world_pass(w, KITH_SEC);
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        w->nodes[k].ahead_us = -KITH_HOUR;
+    world_until(w, world_healthy(w, sees, "s0") == 6, 30 * KITH_SEC);
+    world_free(w);
+}
+
 static void test_a_late_report_is_awaited_until_the_surge_ends_or_the_limit(void **state)
 {
     (void)state;
@@ -581,6 +594,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_host_that_ignores_placements_is_skipped),
+        cmocka_unit_test(test_a_placement_from_a_clock_that_is_ahead_times_out),
         cmocka_unit_test(test_a_late_report_is_awaited_until_the_surge_ends_or_the_limit),
         cmocka_unit_test(test_lost_instances_are_not_healthy_when_their_host_returns),
         cmocka_unit_test(test_probe_result_from_an_earlier_outage_is_not_reused),
