@@ -22,6 +22,8 @@ struct log {
 struct forgery {
     uint64_t changed;      /* this line says something else */
     uint64_t late;         /* the head in this line is signed a day later */
+    uint64_t shifted;      /* this line has the head of the line before the last */
+    uint64_t other_key;    /* the heads from this line on are signed with another key */
     uint64_t rotate;       /* line 35 says that the log is kept from here */
     const struct log *own; /* its heads are copied, for want of its key */
     const char *secret;
@@ -51,9 +53,11 @@ static struct log *write_log(struct forgery how)
                                 .verb = bytes_str("scale"),
                                 .who = bytes_str(n == how.changed ? "bob" : "ada")};
 
+        if (n == how.other_key)
+            audit_head_derive_keys(&l->pair, bytes_str("the forger's"), &node);
         if (n % EVERY == 0 && n < LINES) {
-            (void)head_of(how.own ? how.own : l, n - 1, e.wall_ms + (n == how.late) * 86400000,
-                          &note);
+            (void)head_of(how.own ? how.own : l, n - 1 - (n == how.shifted),
+                          e.wall_ms + (n == how.late) * 86400000, &note);
             e.verb = bytes_str(AUDIT_VERB_HEAD);
             e.note = buf_bytes(&note);
         } else if (n == 35 && how.rotate) {
@@ -237,6 +241,20 @@ static void a_head_that_is_signed_again_is_out_of_order(void **state)
     log_free(l);
 }
 
+/* The forger lacks the host's key, and no other host has a head. */
+static void an_inserted_line_or_a_second_key_casts_doubt(void **state)
+{
+    struct log *shifted = write_log((struct forgery){.shifted = 30, .own = *state});
+    struct log *signed_by_two = write_log((struct forgery){.changed = 25, .other_key = 30});
+
+    assert_int_equal(first_bad(shifted, NULL), 20);
+    assert_non_null(strstr(said, "lines were added or removed"));
+    assert_int_equal(first_bad(signed_by_two, NULL), 20);
+    assert_non_null(strstr(said, "two different keys"));
+    log_free(shifted);
+    log_free(signed_by_two);
+}
+
 /* The example of c2sp.org/signed-note. */
 static void a_note_of_another_program_is_read(void **state)
 {
@@ -305,6 +323,7 @@ int main(void)
         cmocka_unit_test(a_head_that_is_signed_again_is_out_of_order),
         cmocka_unit_test(a_note_of_another_program_is_read),
         cmocka_unit_test(names_are_escaped_and_searchable),
+        cmocka_unit_test(an_inserted_line_or_a_second_key_casts_doubt),
     };
     return cmocka_run_group_tests(tests, begin, end);
 }

@@ -135,6 +135,7 @@ unit_modules = [
     'storage/snapshots',
     'storage/sync_seeds',
     'storage/timed_restore',
+    'storage/uploads',
     'storage/volumes',
     'telemetry/telemetry_agent',
 ]

@@ -64,6 +64,11 @@ void volume_disks_start(struct node *n, const struct effect_start *e)
 {
     struct volume_disks *d = n->world->volumes;
 
+    /* An instance that restarts in place may have other mounts now. */
+    for (uint32_t k = 0; k < d->writers_n; k++) {
+        if (d->writers[k].node == n && ulid_equal(&d->writers[k].instance, &e->instance))
+            d->writers[k].volume = NULL;
+    }
     for (uint32_t k = 0; k < e->container.mounts_n; k++) {
         struct ulid id;
 

@@ -161,9 +161,11 @@ void world_crash(struct world *w, unsigned node); /* the daemon only: its proces
 void world_pause(struct world *w, unsigned node, kith_time back_us);
 void world_restart(struct world *w, unsigned node);
 void world_restart_empty(struct world *w, unsigned node); /* and nothing it left is found */
-void world_cut(struct world *w, unsigned a, unsigned b);  /* rows do not pass; both say so */
-void world_isolate(struct world *w, unsigned node);       /* from all others */
-void world_split(struct world *w, unsigned first);        /* those before it from the rest */
+/* Restarts the daemon as a version with this feature level, and lets the others notice. */
+void world_downgrade(struct world *w, unsigned node, uint32_t level);
+void world_cut(struct world *w, unsigned a, unsigned b); /* rows do not pass; both say so */
+void world_isolate(struct world *w, unsigned node);      /* from all others */
+void world_split(struct world *w, unsigned first);       /* those before it from the rest */
 void world_heal(struct world *w, unsigned a, unsigned b);
 /* Each host gets the rows that it has missed, if a host that has them reaches it. */
 void world_repair(struct world *w);

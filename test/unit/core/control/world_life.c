@@ -315,6 +315,14 @@ void world_restart_empty(struct world *w, unsigned node)
     world_restart(w, node);
 }
 
+void world_downgrade(struct world *w, unsigned node, uint32_t level)
+{
+    world_crash(w, node);
+    w->nodes[node].older = FEATURE_LEVEL - level;
+    world_restart(w, node);
+    world_pass(w, KITH_SEC);
+}
+
 void world_cut(struct world *w, unsigned a, unsigned b)
 {
     w->nodes[a].cut_from[b] = w->nodes[b].cut_from[a] = true;

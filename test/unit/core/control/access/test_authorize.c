@@ -1,6 +1,7 @@
 #include "core/wire/gen/batch.h"
 #include "core/wire/gen/holder.h"
 #include "core/wire/gen/ingress.h"
+#include "core/wire/gen/rotation.h"
 #include "world.h"
 
 #include "core/auth/access_text.h"
@@ -1157,6 +1158,180 @@ static void queue_metrics_need_permission_to_see_the_queue(void **state)
     assert_true(sees_series(w, "both", "*/*/waiting"));
 }
 
+/* ---- invalid requests and limits ---- */
+
+static enum fail_code get_fail_code(struct world *w)
+{
+    struct failed failed;
+    struct wire_error err;
+
+    assert_int_equal(w->reply_kind, WIRE_FAILED);
+    assert_int_equal(failed_decode(&failed, buf_bytes(&w->reply), &mem, &err), 0);
+    return failed.code;
+}
+
+/* The payload ends within its first field. */
+static void no_malformed_request_changes_anything(void **state)
+{
+    struct world *w = *state;
+    struct bearer_request wrapped = {.payload = bytes_str("\xff"), .token = bytes_str("team")};
+
+    give(w, role("team", "run service:shop"));
+    uint64_t before = state_digest(w->nodes[0].state);
+
+    for (const struct wire_kind_info *info = wire_kinds; info < wire_kinds + wire_kinds_n; info++) {
+        if (!authority_may_send(PRINCIPAL_KIND_LOCAL, authority_verb_of(info->kind)) ||
+            !info->type->fields_n ||
+            info->kind == WIRE_ACCESS_DECISION /* a report, which has no response */)
+            continue;
+        wrapped.kind = (uint16_t)info->kind;
+        knock(w, 0, PRINCIPAL_KIND_LOCAL, info->kind, wrapped.payload);
+        if (w->reply_kind == 0 || state_digest(w->nodes[0].state) != before)
+            fail_msg("%s has no response, or an effect", info->type->name);
+        if (w->reply_kind != WIRE_PONG && get_fail_code(w) != FAIL_CODE_BAD_REQUEST)
+            fail_msg("%s is not called malformed", info->type->name);
+        knock(w, 0, PRINCIPAL_KIND_UNAUTHENTICATED, WIRE_BEARER_REQUEST,
+              encoded(WIRE_BEARER_REQUEST, &wrapped));
+        if (w->reply_kind == 0 || state_digest(w->nodes[0].state) != before)
+            fail_msg("%s with a token has no response, or an effect", info->type->name);
+    }
+}
+
+static bool check_as(struct world *w, const char *principal, const char *rule)
+{
+    struct permission_response verdict;
+    struct wire_error err;
+
+    return ask(w, 0, NULL, WIRE_CHECK_PERMISSION,
+               &(struct check_permission){bytes_str(principal), *role("", rule).rules}) &&
+           !permission_response_decode(&verdict, buf_bytes(&w->reply), &mem, &err) &&
+           verdict.allowed;
+}
+
+static const struct token_list *list_tokens(struct world *w)
+{
+    struct token_list *list = arena_alloc(&mem, sizeof(*list));
+    struct wire_error err;
+
+    assert_true(ask(w, 0, NULL, WIRE_GET_TOKENS, &(struct get_tokens){.all = true}));
+    assert_int_equal(token_list_decode(list, arena_bytes(&mem, buf_bytes(&w->reply)), &mem, &err),
+                     0);
+    return list;
+}
+
+static void a_permission_can_be_checked_for_a_role_or_an_accessor(void **state)
+{
+    struct world *w = *state;
+
+    give(w, role("team", "run service:shop"));
+    const char *accessor = arena_str(&mem, list_tokens(w)->tokens->accessor);
+
+    assert_true(check_as(w, accessor, "run service:shop"));
+    assert_true(revoke_token(w, 0, "team"));
+    assert_true(!check_as(w, accessor, "run service:shop") && world_refused(w, "revoked"));
+    assert_true(check_as(w, "team", "run service:shop") &&
+                check_as(w, "role:team", "run service:shop"));
+    assert_true(!check_as(w, "role:team", "run service:bank") && w->reply_kind != WIRE_FAILED);
+    assert_true(!check_as(w, "taem", "run service:shop") &&
+                world_refused(w, "no valid token or role"));
+}
+
+static bool put_named_token(struct world *w, const char *text, struct token_row token)
+{
+    struct put_token request = {.token = token};
+
+    assert_int_equal(bearer_hash_text(&request.hash, bytes_str(text), &world_cluster), 0);
+    return ask(w, 0, NULL, WIRE_PUT_TOKEN, &request);
+}
+
+static void a_revocation_by_name_ends_every_token_of_that_name(void **state)
+{
+    struct world *w = *state;
+    struct token_row ci = {.name = bytes_str("ci")};
+
+    assert_true(put_named_token(w, "first", ci) && put_named_token(w, "second", ci));
+    assert_true(!revoke_token(w, 0, "") && world_refused(w, "has no token"));
+    assert_true(is_good(w, 0, "first") && revoke_token(w, 0, "ci"));
+    assert_false(is_good(w, 0, "first") || is_good(w, 0, "second"));
+}
+
+static void a_new_token_cannot_take_an_accessor_or_be_expired(void **state)
+{
+    struct world *w = *state;
+
+    give(w, role("team", "run service:shop"));
+    assert_false(put_named_token(w, "twin",
+                                 (struct token_row){.accessor = list_tokens(w)->tokens->accessor}));
+    assert_true(world_refused(w, "belongs to another token"));
+    assert_false(put_named_token(w, "stale", (struct token_row){.expires_ms = 1}));
+    assert_true(world_refused(w, "expired already"));
+    assert_int_equal(list_tokens(w)->tokens_n, 1);
+}
+
+static void the_token_of_an_instance_is_listed_and_ends_only_with_it(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(apply(w, NULL, world_mode("shop", 1, "${token}")));
+    world_until(w, world_healthy(w, 0, "shop") == 1, KITH_MIN);
+    const struct token_list *all = list_tokens(w);
+
+    assert_int_equal(all->tokens_n, 1);
+    assert_false(revoke_token(w, 0, arena_str(&mem, all->tokens->accessor)));
+    assert_true(world_refused(w, "`kith restart SERVICE`"));
+}
+
+static void a_role_that_does_not_exist_cannot_be_referred_to(void **state)
+{
+    struct world *w = *state;
+    struct bytes typo = bytes_str("veiwer");
+    struct role_row team = role("team", "run service:shop");
+    struct claim_rule rule = {
+        .claim = bytes_str("groups"), .pattern = bytes_str("staff"), .roles = &typo, .roles_n = 1};
+    struct put_login issuer = {
+        .login = {.name = bytes_str("company"), .claims = &rule, .claims_n = 1}};
+
+    team.includes = &typo;
+    team.includes_n = 1;
+    assert_true(!put_role(w, 0, NULL, team, false) &&
+                world_refused(w, "no role veiwer to include"));
+    assert_true(!ask(w, 0, NULL, WIRE_PUT_LOGIN, &issuer) && world_refused(w, "no role veiwer"));
+}
+
+static void a_built_in_role_cannot_be_removed(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(put_token(w, 0, "boss", "admin", (struct put_token){0}));
+    assert_false(ask(w, 0, NULL, WIRE_DROP_ROLE,
+                     &(struct drop_role){.name = bytes_str("admin"), .force = true}));
+    assert_true(set_key(w, "boss", "a", "1"));
+}
+
+static void older_hosts_block_what_they_would_not_enforce(void **state)
+{
+    struct world *w = *state;
+
+    world_downgrade(w, 2, FEATURE_RECOVERY - 1);
+    assert_false(
+        ask(w, 0, NULL, WIRE_REVOKE_USER_KEY, &(struct revoke_user_key){.key = bytes_str("ada")}));
+    assert_true(world_refused(w, "would admit the person again"));
+    world_downgrade(w, 2, FEATURE_STACKS - 1);
+    assert_false(put_role(w, 0, NULL, role("team", "run stack:shop"), false));
+    assert_true(world_refused(w, "do not support stacks"));
+}
+
+static void a_quota_counts_each_key_once_under_a_rule_for_everything(void **state)
+{
+    struct world *w = *state;
+    struct role_row row = role("all", "write key:a* write *");
+
+    row.limits.keys = 2;
+    give(w, row);
+    assert_true(set_key(w, "all", "a", "1") && set_key(w, "all", "b", "2"));
+    assert_true(!set_key(w, "all", "c", "3") && world_refused(w, "allow 2 keys, and there are 2"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1202,6 +1377,15 @@ int main(void)
         STORY(a_team_cancels_only_a_batch_that_it_could_submit),
         STORY(a_floating_address_follows_the_ingress_if_the_caller_may_run_it),
         STORY(subscription_ends_when_its_permission_is_lost),
+        STORY(no_malformed_request_changes_anything),
+        STORY(a_permission_can_be_checked_for_a_role_or_an_accessor),
+        STORY(a_revocation_by_name_ends_every_token_of_that_name),
+        STORY(a_new_token_cannot_take_an_accessor_or_be_expired),
+        STORY(the_token_of_an_instance_is_listed_and_ends_only_with_it),
+        STORY(a_role_that_does_not_exist_cannot_be_referred_to),
+        STORY(a_built_in_role_cannot_be_removed),
+        STORY(older_hosts_block_what_they_would_not_enforce),
+        STORY(a_quota_counts_each_key_once_under_a_rule_for_everything),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

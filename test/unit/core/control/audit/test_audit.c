@@ -638,6 +638,33 @@ static void audit_log_needs_permission_to_read_access(void **state)
     assert_false(ask(w, 0, "secret-ada", WIRE_PUT_AUDIT_SETTINGS, &(struct put_audit_settings){0}));
 }
 
+static void a_line_names_the_destination_of_telemetry_but_no_password(void **state)
+{
+    struct world *w = *state;
+    struct put_telemetry valid = {
+        .settings = {.endpoint = bytes_str("https://otel.example"), .traces = true}};
+    struct put_telemetry invalid = valid;
+
+    invalid.settings.endpoint = bytes_str("https://ada:hunter2@otel.example");
+    assert_true(turn(w, true));
+    (void)ask(w, 0, NULL, WIRE_PUT_TELEMETRY, &valid);
+    assert_int_equal(lines(w, 0, "https://otel.example"), 1);
+    assert_false(ask(w, 0, NULL, WIRE_PUT_TELEMETRY, &invalid));
+    assert_int_equal(lines(w, 0, "hunter2"), 0);
+}
+
+static void a_line_names_the_issuer_that_is_removed(void **state)
+{
+    struct world *w = *state;
+    struct put_login issuer = {.login.name = bytes_str("company")};
+
+    assert_true(ask(w, 0, NULL, WIRE_PUT_LOGIN, &issuer) && turn(w, true));
+    issuer.drop = true;
+    assert_true(ask(w, 0, NULL, WIRE_PUT_LOGIN, &issuer));
+    assert_int_equal(lines(w, 0, "issuer:company"), 1);
+    assert_int_equal(lines(w, 0, "\"detail\":\"removed\""), 1);
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -666,6 +693,8 @@ int main(void)
         STORY(the_head_that_a_shorter_log_contradicts_is_kept),
         STORY(contradicted_head_is_kept_after_the_log_grows_past_it),
         STORY(audit_log_needs_permission_to_read_access),
+        STORY(a_line_names_the_destination_of_telemetry_but_no_password),
+        STORY(a_line_names_the_issuer_that_is_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

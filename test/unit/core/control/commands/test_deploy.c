@@ -245,6 +245,98 @@ static void the_plan_tells_snapshots_from_copies(void **state)
     world_free(w);
 }
 
+static bool send_deployment(struct world *w, const struct service_spec *specs, uint32_t specs_n,
+                            struct deployment deployment)
+{
+    struct bundle bundles[2] = {0};
+
+    deployment.stack = bytes_str("shop");
+    deployment.bundles = deployment.bundles ? deployment.bundles : bundles;
+    deployment.bundles_n = deployment.bundles_n ? deployment.bundles_n : specs_n;
+    return world_question(
+        w, 0, WIRE_APPLY,
+        &(struct apply){.specs = specs, .specs_n = specs_n, .deployment = &deployment});
+}
+
+static bool remove_stack(struct world *w, const char *name)
+{
+    return world_question(w, 0, WIRE_REMOVE_STACK,
+                          &(struct remove_stack){.stack = bytes_str(name)});
+}
+
+static void a_service_that_an_outsider_needs_is_not_removed_with_its_stack(void **state)
+{
+    struct world *w = world_new(1);
+    struct service_spec shop[] = {member(w, "shop", "web"), member(w, "shop", "db")};
+    struct service_spec reports = world_edges(w, "reports", 1, "shop-db");
+
+    (void)state;
+    shop[0].needs = &shop[1].name;
+    shop[0].needs_n = 1;
+    assert_true(send_deployment(w, shop, 2, (struct deployment){0}));
+    world_apply(w, 0, &reports, 1);
+    world_pass(w, SOON);
+    shop[0].needs_n = 0;
+    assert_false(send_deployment(w, shop, 1, (struct deployment){.remove_orphans = true}));
+    assert_true(world_refused(w, "reports needs shop-db"));
+    assert_true(!remove_stack(w, "shop") && world_refused(w, "reports needs shop-db"));
+    world_pass(w, SOON);
+    assert_int_equal(world_running(w, NULL), 3);
+
+    world_change(w, 0, COMMAND_KIND_RM, "reports", 0, /* cascade= */ false);
+    world_pass(w, SOON);
+    assert_true(remove_stack(w, "shop"));
+    world_until(w, world_running(w, NULL) == 0, SOON);
+    assert_true(!remove_stack(w, "shopp") && world_refused(w, "there is no stack shopp"));
+    world_free(w);
+}
+
+static const struct bundle *make_huge_bundle(struct world *w)
+{
+    uint32_t count = SEALED_BUNDLE_MAX / BUNDLE_ENTRY_VALUE_MAX + 1;
+    struct bundle_entry *env = arena_array(&w->kept, count, sizeof(*env));
+    struct bundle *bundle = arena_alloc(&w->kept, sizeof(*bundle));
+
+    for (uint32_t k = 0; k < count; k++)
+        env[k] = (struct bundle_entry){
+            bytes_str(arena_printf(&w->kept, "V%u", k)),
+            bytes_str(arena_printf(&w->kept, "%0*d", BUNDLE_ENTRY_VALUE_MAX, 0))};
+    *bundle = (struct bundle){.env = env, .env_n = count};
+    return bundle;
+}
+
+static void an_invalid_deployment_creates_nothing(void **state)
+{
+    struct world *w = world_with_keys(2);
+    struct service_spec specs[] = {member(w, "shop", "web"), member(w, "bank", "db")};
+    struct start_dependency cycle[] = {{.service = bytes_str("shop-db")},
+                                       {.service = bytes_str("shop-web")}};
+
+    (void)state;
+    world_pass(w, SOON);
+    assert_false(send_deployment(w, specs, 2, (struct deployment){0}));
+    assert_true(world_refused(w, "not in the stack that is deployed"));
+    assert_false(send_deployment(w, specs, 1, (struct deployment){.bundles_n = 2}));
+    assert_true(world_refused(w, "one bundle for each service"));
+    assert_false(send_deployment(w, specs, 1, (struct deployment){.base = bytes_str("stale")}));
+    assert_true(world_refused(w, "another release has come between"));
+    assert_false(send_deployment(w, specs, 1, (struct deployment){.bundles = make_huge_bundle(w)}));
+    assert_true(world_refused(w, "exceed 192 KiB together"));
+    world_downgrade(w, 1, FEATURE_LEVEL - 1);
+    assert_false(send_deployment(w, specs, 1, (struct deployment){.requires_rehearsal = true}));
+    assert_true(world_refused(w, "a version without rehearsals"));
+    specs[1] = member(w, "shop", "db");
+    for (unsigned k = 0; k < 2; k++) {
+        specs[k].depends_on = &cycle[k];
+        specs[k].depends_on_n = 1;
+    }
+    assert_false(send_deployment(w, specs, 2, (struct deployment){0}));
+    assert_true(world_refused(w, "leads back to it"));
+    assert_null(world_service(w, 0, "shop-web"));
+    assert_true(!remove_stack(w, "shop") && world_refused(w, "there is no stack"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -256,6 +348,8 @@ int main(void)
         cmocka_unit_test(an_update_without_the_image_keeps_the_mounts_of_its_volumes),
         cmocka_unit_test(the_plan_names_abandoned_data),
         cmocka_unit_test(the_plan_tells_snapshots_from_copies),
+        cmocka_unit_test(a_service_that_an_outsider_needs_is_not_removed_with_its_stack),
+        cmocka_unit_test(an_invalid_deployment_creates_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

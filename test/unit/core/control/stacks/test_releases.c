@@ -1242,6 +1242,88 @@ static void test_an_export_refuses_releases(void **state)
     world_free(w);
 }
 
+static void a_rollback_with_data_says_why_it_has_no_snapshot(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.db = 15, .migration = 1, .web = 1));
+
+    shop_release(w, SHOP(.db = 15, .migration = 2, .web = 2));
+    ROLL_BACK(w, .with_data = true);
+    assert_true(world_refused(w, "{snapshots: N}"));
+    assert_string_equal(history(w), "2 live, 1 replaced");
+    world_free(w);
+}
+
+static void a_rollback_with_data_leaves_a_kept_database_alone(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+    struct bytes db = bytes_str("db");
+
+    shop_release(w, with_snapshots(15, 2));
+    ROLL_BACK(w, .with_data = true, .keep = &db, .keep_n = 1);
+    assert_true(world_refused(w, "roll back without --with-data"));
+    world_pass(w, SOON);
+    assert_true(!world_logged(w, "data replaced@", 0) && runs(w, "shop-web", 2));
+    cluster_free(w);
+}
+
+static void cancelling_the_first_release_stops_its_migration(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    shop_deploy(w, SHOP(.migration = 1, .web = 1));
+    world_until(w, runs(w, "shop-migrate", 1), SOON);
+    ask(w, 0, WIRE_CANCEL_RELEASE, &(struct cancel_release){.stack = bytes_str("shop")});
+    accepted(w, "no release to return to");
+    world_pass(w, 2 * SOON);
+    assert_int_equal(world_running(w, "shop-migrate") + world_running(w, "shop-web"), 0);
+    shop_release(w, SHOP(.migration = 2, .web = 2));
+    assert_string_equal(history(w), "2 live, 1 cancelled");
+    world_free(w);
+}
+
+/* Deploys a site, and a worker with a volume, from one image. */
+static void deploy_site_and_worker(struct world *w, unsigned version, bool site_awaits_worker)
+{
+    struct start_dependency worker = {bytes_str("shop-worker"), START_CONDITION_STARTED, false};
+    struct service_spec specs[] = {shop_spec(w, "web", version, false),
+                                   shop_spec(w, "worker", version, false)};
+    struct bundle bundles[2] = {0};
+
+    specs[0].container.image = specs[1].container.image =
+        bytes_str(arena_printf(&w->kept, "app:%u", version));
+    specs[0].network.publish = &(struct published_port){.port = 8080, .container_port = 80};
+    specs[0].network.publish_n = 1;
+    specs[0].depends_on = &worker;
+    specs[0].depends_on_n = site_awaits_worker;
+    shop_mount(w, &specs[1], "shop_queue");
+    ask(w, 0, WIRE_APPLY,
+        &(struct apply){.specs = specs,
+                        .specs_n = 2,
+                        .deployment = &(struct deployment){
+                            .stack = bytes_str("shop"), .bundles = bundles, .bundles_n = 2}});
+    accepted(w, "");
+    world_pass(w, 3 * SOON);
+}
+
+static void a_worker_rolls_back_with_its_site_unless_the_site_is_its_client(void **state)
+{
+    (void)state;
+    for (int is_client = 0; is_client < 2; is_client++) {
+        struct world *w = world_new(1);
+
+        deploy_site_and_worker(w, 1, is_client);
+        deploy_site_and_worker(w, 2, is_client);
+        ROLL_BACK(w, );
+        assert_int_equal(world_refused(w, "--keep worker"), is_client);
+        world_pass(w, 2 * SOON);
+        assert_true(runs(w, "shop-worker", is_client ? 2 : 1));
+        world_free(w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1296,6 +1378,10 @@ int main(void)
         cmocka_unit_test(one_of_two_hosts_migrates_and_one_of_three_needs_force),
         cmocka_unit_test(what_runs_after_an_upgrade_becomes_release_1),
         cmocka_unit_test(old_releases_and_their_removed_services_are_deleted),
+        cmocka_unit_test(a_rollback_with_data_says_why_it_has_no_snapshot),
+        cmocka_unit_test(a_rollback_with_data_leaves_a_kept_database_alone),
+        cmocka_unit_test(cancelling_the_first_release_stops_its_migration),
+        cmocka_unit_test(a_worker_rolls_back_with_its_site_unless_the_site_is_its_client),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

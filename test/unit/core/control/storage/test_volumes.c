@@ -382,6 +382,110 @@ static void test_a_service_cannot_mount_volumes_of_two_hosts(void **state)
     finish(w);
 }
 
+static void test_a_volume_goes_only_to_a_host_that_can_take_it(void **state)
+{
+    (void)state;
+    struct world *w = world_new(HOSTS);
+    struct service_spec db = mounting(w, "db", 1, "a");
+
+    assert_false(change(w, 0, VOLUME_ACTION_CREATE, "aa", "nowhere"));
+    assert_true(world_refused(w, "there is no host \"nowhere\""));
+    world_power_off(w, 2);
+    world_pass(w, 20 * KITH_SEC);
+    assert_false(change(w, 0, VOLUME_ACTION_CREATE, "aa", w->nodes[2].name));
+    assert_true(world_refused(w, "c is down"));
+    assert_null(volume(w, 0, "aa"));
+
+    db.resources.memory_bytes = w->nodes[0].capacity.memory_bytes / 2;
+    w->nodes[2].capacity.memory_bytes /= 4;
+    world_restart(w, 2);
+    assert_true(change(w, 0, VOLUME_ACTION_CREATE, "aa", w->nodes[0].name));
+    world_apply(w, 0, &db, 1);
+    world_until(w, world_running_on(w, 0, "db"), KITH_MIN);
+    assert_false(change(w, 0, VOLUME_ACTION_MOVE, "aa", w->nodes[2].name));
+    assert_true(world_refused(w, "c cannot run db"));
+    assert_true(world_running_on(w, 0, "db") && is_in(w, 0, "aa", VOLUME_STATE_READY));
+    finish(w);
+}
+
+static bool sync_files(struct world *w, unsigned node, const char *name)
+{
+    return world_question(
+        w, node, WIRE_CHANGE_VOLUME,
+        &(struct change_volume){.action = VOLUME_ACTION_SYNC,
+                                .name = bytes_str(name),
+                                .seed = bytes_str(arena_printf(&w->kept, "%064d", 1))});
+}
+
+/* No host has the files in this world, so the sync stays pending for a while, and then fails. */
+static void test_a_sync_excludes_other_changes_until_it_has_failed(void **state)
+{
+    (void)state;
+    unsigned home;
+    struct world *w = with_group(&home);
+    unsigned other = (home + 1) % HOSTS;
+
+    assert_true(sync_files(w, other, "aa"));
+    assert_true(!sync_files(w, other, "aa") && world_refused(w, "is being synced"));
+    assert_false(change(w, other, VOLUME_ACTION_MOVE, "bb", w->nodes[other].name));
+    assert_true(world_refused(w, "aa is being synced"));
+    world_until(w, !volume(w, other, "aa")->incoming.len, 5 * KITH_MIN);
+    assert_true(volume(w, other, "aa")->note.len && runs_on(w, home));
+    world_power_off(w, home);
+    world_pass(w, 20 * KITH_SEC);
+    assert_true(!sync_files(w, other, "aa") && world_refused(w, "which is down"));
+    finish(w);
+}
+
+static void test_a_volume_stays_while_a_previous_version_runs_with_it(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec before = mounting(w, "db", 1, "a"), after = mounting(w, "db", 1, "");
+
+    before.stop.grace_ms = after.stop.grace_ms = 60000;
+    world_trait(w, "db", TRAIT_DEAF);
+    world_apply(w, 0, &before, 1);
+    world_pass(w, 20 * KITH_SEC);
+    world_apply(w, 0, &after, 1);
+    assert_false(change(w, 0, VOLUME_ACTION_REMOVE, "aa", ""));
+    assert_true(world_refused(w, "a previous version of db still runs"));
+    world_pass(w, 2 * KITH_MIN);
+    assert_true(change(w, 0, VOLUME_ACTION_REMOVE, "aa", ""));
+    finish(w);
+}
+
+static void test_a_move_to_a_host_that_shuts_down_stops_nothing(void **state)
+{
+    (void)state;
+    unsigned home;
+    struct world *w = with_group(&home);
+    unsigned to = (home + 1) % HOSTS;
+    size_t before = world_log_end(w);
+
+    assert_true(change(w, home, VOLUME_ACTION_MOVE, "aa", w->nodes[to].name));
+    world_shut_down(w, to);
+    world_pass(w, 2 * KITH_MIN);
+    assert_true(runs_on(w, home) && has_note(w, home, "was cancelled"));
+    assert_int_equal(world_logged(w, "end db", before), 0);
+    finish(w);
+}
+
+static void test_changes_that_an_older_host_would_ignore_are_refused(void **state)
+{
+    (void)state;
+    struct world *w = world_new(HOSTS);
+
+    assert_true(change(w, 0, VOLUME_ACTION_CREATE, "aa", w->nodes[0].name));
+    world_downgrade(w, 2, FEATURE_DURABILITY - 1);
+    assert_false(change(w, 0, VOLUME_ACTION_VERIFY, "aa", ""));
+    assert_true(world_refused(w, "cannot verify copies"));
+    world_downgrade(w, 2, FEATURE_STORAGE - 1);
+    assert_false(change(w, 0, VOLUME_ACTION_CREATE, "bb", ""));
+    assert_true(world_refused(w, "a version without volumes") && !volume(w, 0, "bb"));
+    finish(w);
+}
+
 /* ---- whatever happens ---- */
 
 static void heal(struct world *w)
@@ -565,6 +669,11 @@ int main(void)
         cmocka_unit_test(test_the_sweep_keeps_the_files_that_a_version_ships),
         cmocka_unit_test(test_a_volume_never_has_two_homes_or_loses_a_write),
         cmocka_unit_test(test_host_names_survive_a_move),
+        cmocka_unit_test(test_a_volume_goes_only_to_a_host_that_can_take_it),
+        cmocka_unit_test(test_a_sync_excludes_other_changes_until_it_has_failed),
+        cmocka_unit_test(test_a_volume_stays_while_a_previous_version_runs_with_it),
+        cmocka_unit_test(test_a_move_to_a_host_that_shuts_down_stops_nothing),
+        cmocka_unit_test(test_changes_that_an_older_host_would_ignore_are_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
