@@ -757,10 +757,10 @@ static void record_request(struct snapshot_editor *editor, const struct snapshot
 void snapshot_home_submit(struct tasks *tasks, struct context *c, struct turn *t,
                           const struct snapshot_request *request)
 {
+    struct task *task = get_task(tasks, t, &request->set);
     struct snapshot_editor editor;
 
-    if (t->wall_us / KITH_MS > request->until_ms ||
-        is_in_progress(get_task(tasks, t, &request->set)))
+    if (t->wall_us / KITH_MS > request->until_ms || is_in_progress(task))
         return;
     snapshot_editor_init(&editor, c, t, &request->set);
 
@@ -768,6 +768,8 @@ void snapshot_home_submit(struct tasks *tasks, struct context *c, struct turn *t
     bool busy = snapshot_find_creating(&editor.row) != NULL;
 
     if (!busy && request->action != SNAPSHOT_ACTION_REMOVE) {
+        if (task->state == TASK_FAILED) /* or the new snapshot would get that task's error */
+            task->state = TASK_NEW;
         record_request(&editor, request);
     } else if (!busy && target) {
         snapshot_editor_remove(&editor, target);

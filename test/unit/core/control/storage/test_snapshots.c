@@ -1,5 +1,6 @@
 #include "copy_cluster.h"
 #include "core/control/storage/snapshot_editor.h"
+#include "core/control/storage/snapshot_requests.h"
 #include "core/state/restore.h"
 
 #include "test.h"
@@ -403,6 +404,64 @@ static void test_a_rollback_keeps_the_copies_unless_they_are_the_only_change(voi
     cluster_free(w);
 }
 
+static void request_snapshot(struct world *w, unsigned node)
+{
+    struct buf out = {0};
+
+    change_volume_snapshot_encode(&out,
+                                  &(struct change_volume_snapshot){.volume = bytes_str("aa")});
+    world_request(w, node, WIRE_CHANGE_VOLUME_SNAPSHOT, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
+static void test_a_client_learns_the_outcome_of_its_own_snapshot(void **state)
+{
+    (void)state;
+    struct world *w = begin();
+    unsigned home = world_host_of(w, "db"), other = (home + 1) % 3;
+
+    pool_disks_settings(w)->failing[home] = SAVING;
+    request_snapshot(w, other);
+    world_until(w, w->reply_kind, KITH_MIN);
+    assert_true(world_refused(w, "no space left"));
+    world_pass(w, KITH_MIN);
+    pool_disks_settings(w)->failing[home] = 0;
+    request_snapshot(w, other);
+    world_until(w, w->reply_kind, 5 * KITH_SEC);
+    assert_int_equal(w->reply_kind, WIRE_VOLUME_SNAPSHOT_LIST);
+    world_pass(w, KITH_MIN);
+    pool_disks_settings(w)->late[home] = SAVING;
+    request_snapshot(w, other);
+    world_until(w, w->reply_kind, SNAPSHOT_FINISH_TIMEOUT + KITH_SEC);
+    assert_true(world_refused(w, "has not finished yet"));
+    request_snapshot(w, other);
+    world_until(w, w->reply_kind, SNAPSHOT_BEGIN_TIMEOUT + KITH_SEC);
+    assert_true(world_refused(w, "has not begun in time"));
+    assert_true(runs_image(w, "two"));
+    cluster_free(w);
+}
+
+static void test_a_snapshot_that_a_failover_interrupts_does_not_stay_pending(void **state)
+{
+    (void)state;
+    struct world *w = begin();
+    unsigned home = world_host_of(w, "db");
+
+    pool_disks_settings(w)->late[home] = SAVING;
+    request_snapshot(w, home);
+    world_pass(w, KITH_SEC);
+    cluster_isolate(w, home);
+    world_until(w, world_running(w, "db") && world_host_of(w, "db") != home, KITH_MIN);
+    cluster_heal(w);
+    world_pass(w, 10 * KITH_SEC);
+    pool_disks_settings(w)->late[home] = 0;
+    world_pass(w, 5 * KITH_MIN);
+    assert_int_equal(count_snapshots(w, "creating"), 0);
+    assert_int_equal(count_snapshots(w, "ready") + count_snapshots(w, "failed"), 2);
+    assert_true(runs_image(w, "two"));
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -421,6 +480,8 @@ int main(void)
         cmocka_unit_test(test_a_copy_from_before_the_restore_is_not_used),
         cmocka_unit_test(test_a_copy_from_after_the_restore_takes_over),
         cmocka_unit_test(test_a_clone_needs_a_snapshot_of_its_source),
+        cmocka_unit_test(test_a_client_learns_the_outcome_of_its_own_snapshot),
+        cmocka_unit_test(test_a_snapshot_that_a_failover_interrupts_does_not_stay_pending),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,9 @@
-/* Invalid uploads of files and images are refused before anything reaches a disk. */
+/* Uploads of files and images that are invalid, or that meet a full or stalled disk. */
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/pushed_tags.h"
+#include "core/control/storage/stored_rows.h"
 #include "core/wire/gen/push.h"
+#include "core/wire/stream_names.h"
 
 #include "commands/command_helpers.h"
 
@@ -127,6 +129,31 @@ static void uploads_wait_for_the_upgrade_of_every_host(void **state)
                        "upgrade them first");
 }
 
+static void a_failed_fetch_of_files_is_repeated_after_a_pause(void **state)
+{
+    struct world *w = *state;
+    struct service_spec spec = world_spec("web", 0, NULL);
+    struct mount_spec files = {.kind = MOUNT_KIND_CONTENT,
+                               .target = bytes_str("/conf"),
+                               .content = DIGEST,
+                               .read_only = true};
+    struct turn t = world_begin(w->nodes);
+
+    w->on_effect = NULL;
+    w->no_room = true;
+    stored_rows_write(&w->nodes->control->context, &t, DIGEST, &(struct stored_row){.bytes = 1});
+    world_finish(w->nodes, &t);
+    spec.every_host = true;
+    spec.container =
+        (struct container_spec){.image = bytes_str("app"), .mounts = &files, .mounts_n = 1};
+    apply(w, spec);
+    world_pass(w, 10 * BLOBS_RETRY_DELAY);
+    assert_int_equal(world_running_on(w, 1, "web"), 0);
+    assert_in_range(times_logged(w, "bring " BLOBS_SERVICE), 2, 11);
+    w->no_room = false;
+    world_until(w, world_running(w, "web") == 2, 2 * BLOBS_RETRY_DELAY);
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -137,6 +164,7 @@ int main(void)
         STORY(uploads_do_not_pile_up_before_a_stalled_disk),
         STORY(the_limit_of_tags_refuses_only_new_ones),
         STORY(uploads_wait_for_the_upgrade_of_every_host),
+        STORY(a_failed_fetch_of_files_is_repeated_after_a_pause),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
