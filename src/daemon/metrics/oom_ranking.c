@@ -5,6 +5,7 @@
 #include "lib/base/mem.h"
 #include "lib/os/file.h"
 #include "lib/os/procfs.h"
+#include "workload/runtime/confine.h"
 #include "workload/runtime/memory_group.h"
 #include "workload/runtime/oom_score.h"
 
@@ -40,6 +41,7 @@ struct ranked_instance {
     struct kill_counter counter; /* only for a cgroup of its own without a limit */
     int score;                   /* the last one written */
     bool is_settled; /* it was written twice, which covers a fork during the first time */
+    bool kills_all;  /* see should_kill_all() */
 };
 
 struct oom_ranking {
@@ -227,8 +229,8 @@ static struct metric_usage *rank_instances(struct oom_ranking *r, uint64_t total
         struct footprint used = measure_instance(r, k);
 
         usages[k].memory_bytes = used.bytes;
-        memory_group_set_kill_all(&r->instances[k].counter.group,
-                                  should_kill_all(p, used, total_bytes));
+        r->instances[k].kills_all = should_kill_all(p, used, total_bytes);
+        memory_group_set_kill_all(&r->instances[k].counter.group, r->instances[k].kills_all);
         apply_score(r, k, choose_score(p, used.bytes, total_bytes));
     }
     return usages;
@@ -245,8 +247,13 @@ static void find_victims(struct oom_ranking *r, struct event_pressure *ret, stru
     struct ulid *victims = arena_array(mem, r->instances_n, sizeof(*victims));
 
     for (uint32_t k = 0; k < r->instances_n; k++) {
-        if (has_new_kills(&r->instances[k].counter))
-            victims[ret->oom_victims_n++] = r->instances[k].process.instance;
+        struct ranked_instance *i = &r->instances[k];
+
+        if (!has_new_kills(&i->counter))
+            continue;
+        victims[ret->oom_victims_n++] = i->process.instance;
+        if (i->kills_all && !i->counter.group.v2) /* with v2, the kernel has done that */
+            confine_kill_group(i->counter.group.dir);
     }
     ret->oom_victims = victims;
     ret->host_oom = has_new_kills(&r->own) || ret->oom_victims_n;

@@ -549,7 +549,7 @@ bool confine_handle_oom(const struct confined *c, int watch_fd)
 
 /* ---- removal ---- */
 
-static void kill_all(const char *dir)
+void confine_kill_group(const char *dir)
 {
     char path[PATH_MAX + 16];
     int pid;
@@ -567,7 +567,7 @@ static void kill_all(const char *dir)
 static void remove_group(const char *dir)
 {
     for (int tries = 0; tries < 50 && rmdir(dir) != 0 && errno == EBUSY; tries++) {
-        kill_all(dir);
+        confine_kill_group(dir);
         nanosleep(&(struct timespec){.tv_nsec = 2 * 1000 * 1000}, NULL);
     }
 }

@@ -69,5 +69,7 @@ void confine_remove(const struct confined *c);
 
 /* Like confine_remove(), for the groups that a killed kith-run left behind. */
 void confine_sweep(const char *root, const char *name);
+/* Sends SIGKILL to every process of the cgroup in `dir`. */
+void confine_kill_group(const char *dir);
 
 #endif

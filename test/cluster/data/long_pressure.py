@@ -125,10 +125,13 @@ def a_leak_is_killed_and_named():
     with host_in_cgroup() as (cluster, limit_memory):
         bank = start_database(cluster, "postgres", data={"copies": 1})
         deploy(cluster, "greedy", LEAK, mem_reservation="16m")
+        first_pid = instance(cluster, "greedy-app")["pid"]
         limit_memory()
         begin(cluster, "greedy")
         wait("a kill", lambda: len(bank.writers) > 1 or not cluster.running() or alert(cluster, "out-of-memory"), 120, 0.5)
         expect("the exit status of kithd", cluster.peers[0].process.poll(), None)
+        wait("the end of all its workers", lambda: not Path("/proc/%d" % first_pid).exists(), 30, 0.2)
+        await_why(cluster, "greedy-app", "its host ran out of memory")
         expect_unharmed(bank)
         for command in "alerts", "status", "events":
             expect_in(command, "the largest users are greedy-app", output(cluster, command, "-o", "json"))
