@@ -15,6 +15,9 @@
 /* How far a beacon's incarnation may be ahead of the root's member row. */
 #define INCARNATIONS_AHEAD 1024
 
+/* Of the peers without a root, one in so many looks for it in a round. */
+#define ROOTLESS_SCOUT_ONE_IN 4
+
 /* ---- the choice of a root ---- */
 
 /*
@@ -61,7 +64,7 @@ static bool find_better_root(const struct gossip_ctx *core, struct turn *t, stru
 /* ---- the tree ---- */
 
 void broadcast_tree_init(struct broadcast_tree *tr, struct gossip_ctx *core,
-                         const struct neighbours *links)
+                         struct neighbours *links)
 {
     *tr = (struct broadcast_tree){.core = core,
                                   .links = links,
@@ -136,6 +139,35 @@ static void publish_beacon(struct broadcast_tree *tr, struct turn *t)
     buf_deinit(&payload);
 }
 
+/* ---- joining the components of a split overlay ---- */
+
+static void scout(const struct broadcast_tree *tr, struct turn *t)
+{
+    struct buf payload = {0};
+    encode_beacon(tr, &payload);
+    neighbours_send_to_other(tr->links, t, WIRE_BEACON, buf_bytes(&payload));
+    buf_deinit(&payload);
+}
+
+static void scout_as_root(struct broadcast_tree *tr, struct turn *t)
+{
+    size_t alive = members_alive_count(tr->core->members);
+    if (alive > tr->alive_count || tr->root_rounds == 1)
+        tr->scout_rounds = BROADCAST_TREE_SCOUT_ROUNDS;
+    tr->alive_count = alive;
+    if (tr->scout_rounds > 0 || tr->root_rounds % BROADCAST_TREE_SEARCH_EVERY == 0)
+        scout(tr, t);
+    tr->scout_rounds -= tr->scout_rounds > 0;
+}
+
+/* Only the live member with the lowest id replaces a lost root, and it may be in another component. */
+static bool is_new_root_overdue(const struct broadcast_tree *tr, const struct turn *t)
+{
+    return !ulid_is_zero(&tr->root) &&
+           t->now_us - tr->round_start_us >=
+               2 * (BROADCAST_TREE_ROOT_TIMEOUT + tr->core->extra_timeout_us);
+}
+
 /* ---- choosing a parent ---- */
 
 static uint64_t distance_via(const struct broadcast_tree *tr, int slot)
@@ -177,6 +209,7 @@ static void begin_round(struct broadcast_tree *tr, struct turn *t)
     tr->parent_deadline_us = KITH_NEVER;
     tr->next_round_us = t->now_us + BROADCAST_TREE_ROUND;
     publish_beacon(tr, t);
+    scout_as_root(tr, t);
 }
 
 static void become_root(struct broadcast_tree *tr, struct turn *t, bool inherited)
@@ -346,8 +379,14 @@ bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const str
     }
     bool is_valid_distance =
         b.distance_us <= DISTANCE_MAX || b.distance_us == BROADCAST_TREE_NO_PATH;
-    if (slot < 0 || !is_valid_distance || tr->next_round_us == KITH_NEVER)
+    if (!is_valid_distance || tr->next_round_us == KITH_NEVER)
         return true;
+    if (slot < 0) {
+        /* A beacon without a route is from the lingering subscription to a former neighbour. */
+        if (in->route != 0 && !ulid_equal(&b.root, &tr->root))
+            neighbours_request_bridge(tr->links, t, &in->who.id);
+        return true;
+    }
     struct neighbour_beacon *h = &tr->beacons[slot];
     h->is_child = ulid_equal(&b.parent, &tr->core->self);
     h->root = b.root;
@@ -407,6 +446,8 @@ void broadcast_tree_on_time(struct broadcast_tree *tr, struct turn *t)
         begin_round(tr, t);
     else if (is_root_lost(tr, t) && has_lowest_id(tr))
         become_root(tr, t, /* inherited= */ false);
+    else if (is_new_root_overdue(tr, t) && rng_below(t->rng, ROOTLESS_SCOUT_ONE_IN) == 0)
+        scout(tr, t);
 }
 
 kith_time broadcast_tree_deadline(const struct broadcast_tree *tr)

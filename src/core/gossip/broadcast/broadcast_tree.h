@@ -24,6 +24,10 @@
  * Plumtree (Leitao, Pereira, Rodrigues, 2007) builds the tree from the payloads themselves, but with several origins
  * each prunes links that another needs. Its lazy links and pulls (broadcast.h) deliver wherever the tree is broken.
  *
+ * The sides of a partition replace their links to each other, so the overlay stays split when it heals. A root therefore
+ * also sends some beacons to random members, and one with another root requests a link. So do peers that stay without a
+ * root.
+ *
  * Until the first beacon arrives, all links are eager.
  */
 #include "core/gossip/overlay/neighbours.h"
@@ -38,6 +42,9 @@
 /* A root searches for a better root in each round. A root that was chosen as heir searches only once in this many
  * rounds, because a new root changes the whole tree. */
 #define BROADCAST_TREE_SEARCH_EVERY 60
+/* A root sends its beacon to a random member in so many rounds after it has become the root, or after the number of
+ * live members has grown. Otherwise it does so once in BROADCAST_TREE_SEARCH_EVERY rounds. */
+#define BROADCAST_TREE_SCOUT_ROUNDS 8
 
 /* The contents of a neighbour's latest beacon. */
 struct neighbour_beacon {
@@ -49,7 +56,7 @@ struct neighbour_beacon {
 
 struct broadcast_tree {
     struct gossip_ctx *core;
-    const struct neighbours *links; /* borrowed */
+    struct neighbours *links; /* borrowed */
     struct neighbour_beacon beacons[NEIGHBOURS_MAX];
     struct ulid root; /* zero if unknown */
     struct ulid heir; /* the root's designated successor, or zero */
@@ -59,6 +66,8 @@ struct broadcast_tree {
     uint64_t advertised_us;   /* the smallest distance that was published in this round */
     bool was_heir;            /* became the root as the previous root's heir */
     uint32_t root_rounds;     /* consecutive rounds as the root */
+    uint32_t scout_rounds;    /* how many of the next rounds also go to a random member */
+    size_t alive_count;       /* at this peer's previous round as the root */
     int parent;               /* neighbour slot; -1 for the root, or if there is no parent */
     kith_time round_start_us; /* when the current round was adopted */
     /* deadline for the parent's beacon of a new round, or KITH_NEVER */
@@ -68,7 +77,7 @@ struct broadcast_tree {
 };
 
 void broadcast_tree_init(struct broadcast_tree *tr, struct gossip_ctx *core,
-                         const struct neighbours *links);
+                         struct neighbours *links);
 void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t);
 void broadcast_tree_stop(struct broadcast_tree *tr);
 

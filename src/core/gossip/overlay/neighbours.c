@@ -192,21 +192,35 @@ static struct link_request *find_request(struct neighbours *n, const struct ulid
     return NULL;
 }
 
-static void request_link(struct neighbours *n, struct turn *t, const struct ulid *id, bool near,
-                         kith_time rtt_us)
+static void send_link_request(struct neighbours *n, struct turn *t, const struct ulid *id,
+                              const struct link_open_request *request)
 {
     static const struct ulid zero_id;
     struct link_request *r = find_request(n, &zero_id);
     if (!r)
         return;
     *r = (struct link_request){
-        .id = *id, .near = near, .expires_us = t->now_us + link_request_timeout(n)};
-    struct link_open_request a = {
-        .near = near, .urgent = neighbours_count(n) < 2, .rtt_us = (uint64_t)rtt_us};
+        .id = *id, .near = request->near, .expires_us = t->now_us + link_request_timeout(n)};
     struct buf payload = {0};
-    link_open_request_encode(&payload, &a);
+    link_open_request_encode(&payload, request);
     send_to(n, t, id, WIRE_LINK_OPEN_REQUEST, buf_bytes(&payload));
     buf_deinit(&payload);
+}
+
+static void request_link(struct neighbours *n, struct turn *t, const struct ulid *id, bool near,
+                         kith_time rtt_us)
+{
+    send_link_request(n, t, id,
+                      &(struct link_open_request){.near = near,
+                                                  .urgent = neighbours_count(n) < 2,
+                                                  .rtt_us = (uint64_t)rtt_us});
+}
+
+void neighbours_request_bridge(struct neighbours *n, struct turn *t, const struct ulid *id)
+{
+    if (n->enabled && neighbours_count(n) < NEIGHBOURS_MAX && gossip_ctx_is_alive(n->core, id) &&
+        !find_request(n, id))
+        send_link_request(n, t, id, &(struct link_open_request){.urgent = true});
 }
 
 /* ---- choosing neighbours ---- */
@@ -248,6 +262,14 @@ static const struct member *pick_random_member(const struct neighbours *n, struc
             return m;
     }
     return NULL;
+}
+
+void neighbours_send_to_other(const struct neighbours *n, struct turn *t, enum wire_kind kind,
+                              struct bytes payload)
+{
+    const struct member *m = pick_random_member(n, t);
+    if (m)
+        send_to(n, t, &m->id, kind, payload);
 }
 
 static const struct nearby_entry *best_candidate(const struct neighbours *n, kith_time now_us)
@@ -562,7 +584,8 @@ static bool accept_near(struct neighbours *n, struct turn *t, const struct ulid 
     return true;
 }
 
-/* A request is urgent if its sender has fewer than two links. It may then evict a random neighbour. */
+/* A request is urgent if its sender has fewer than two links, or none to this component. It may then evict a random
+ * neighbour. */
 static bool accept_random(struct neighbours *n, struct turn *t, const struct ulid *id, bool urgent)
 {
     size_t count = neighbours_count(n);

@@ -120,6 +120,12 @@ kith_time neighbours_rtt_us(const struct neighbours *n, int slot);
 void neighbours_send(const struct neighbours *n, struct turn *t, int slot, enum wire_kind kind,
                      struct bytes payload);
 
+/* Sends to a random live member that is no neighbour, if one is found. */
+void neighbours_send_to_other(const struct neighbours *n, struct turn *t, enum wire_kind kind,
+                              struct bytes payload);
+/* Requests an urgent link to a member in another component of the overlay, although no link is missing. */
+void neighbours_request_bridge(struct neighbours *n, struct turn *t, const struct ulid *id);
+
 /* Sends on the mostly idle connection that the neighbour opened, or like neighbours_send() until a ping has arrived
  * on it. Packet loss there does not block the traffic of neighbours_send(). */
 void neighbours_send_reverse(const struct neighbours *n, struct turn *t, int slot,

@@ -333,6 +333,31 @@ static void invalid_beacons_are_ignored(void **unused)
     view_deinit(&v);
 }
 
+static size_t count_direct_beacons(const struct view *v)
+{
+    size_t count = 0;
+    for (unsigned member = 1; member <= VIEW_MEMBERS; member++)
+        count += member == 6 ? 0 : view_sent(v, member, WIRE_BEACON);
+    return count;
+}
+
+/* The root and the member with the lowest id are alive, but no link leads to them. */
+static void peer_that_stays_without_a_root_looks_beyond_its_neighbours(void **unused)
+{
+    (void)unused;
+    struct view v;
+    view_init(&v, FIVE);
+    view_link(&v, 6, KITH_MS);
+    view_beacon(&v, 6, 1, 1, 1000, 1);
+    for (int round = 0; round < 40; round++) {
+        view_wait(&v, BROADCAST_TREE_ROUND);
+        if (round == 4)
+            assert_int_equal(count_direct_beacons(&v), 0);
+    }
+    assert_in_range(count_direct_beacons(&v), 1, 20);
+    view_deinit(&v);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -353,6 +378,7 @@ int main(void)
         cmocka_unit_test(peripheral_root_appoints_a_central_successor),
         cmocka_unit_test(a_root_in_the_middle_stays),
         cmocka_unit_test(invalid_beacons_are_ignored),
+        cmocka_unit_test(peer_that_stays_without_a_root_looks_beyond_its_neighbours),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -336,6 +336,31 @@ static void shrunken_cluster_returns_to_a_full_mesh(void **unused)
     cluster_free(c);
 }
 
+/* Each side has replaced its links to the other during the partition, and so wants no further ones. */
+static void the_sides_of_a_partition_link_again(void **unused)
+{
+    (void)unused;
+    for (size_t first = 8; first <= 12; first++) {
+        struct cluster *c = cluster_new(24);
+        c->insecure = true;
+        cluster_start_all(c);
+        assert_true(cluster_agrees(c, 10 * KITH_SEC));
+        cluster_split(c, first, true);
+        cluster_run(c, 2 * KITH_MIN);
+        cluster_split(c, first, false);
+        assert_true(cluster_agrees(c, KITH_MIN));
+        cluster_run(c, 20 * KITH_SEC);
+        for (int minute = 0; minute < 3; minute++) { /* surplus links are closed meanwhile */
+            assert_in_range(change_reaches_all(c, 0, (const char[]){'a', (char)('0' + minute), 0}),
+                            0, 300 * KITH_MS);
+            assert_in_range(change_reaches_all(c, 23, (const char[]){'b', (char)('0' + minute), 0}),
+                            0, 300 * KITH_MS);
+            cluster_run(c, KITH_MIN);
+        }
+        cluster_free(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -349,6 +374,7 @@ int main(void)
         cmocka_unit_test(a_burst_of_all_hosts_reaches_all),
         cmocka_unit_test(large_cluster_broadcasts_through_neighbours),
         cmocka_unit_test(shrunken_cluster_returns_to_a_full_mesh),
+        cmocka_unit_test(the_sides_of_a_partition_link_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
