@@ -295,6 +295,24 @@ def bad_input(lab):
     expect("the earlier backups are not taken for larger data", db.status()["expiry_suspended"], False)
 
 
+def unusable_backups(lab):
+    """A backup that does not exist, cannot be replayed or has other volumes is refused while the server runs."""
+    db = Database(lab.hosts, "odd", 15, {}, {})
+    db.await_window()
+    db.expect_refusal("no snapshot starts with 0000000000", snapshot="0" * 10)
+    db.shell("mv $PGDATA/pg_twophase $PGDATA/aside")  # only a start needs it
+    lab.hosts.kith("backups", "run", db.service)
+    db.shell("mv $PGDATA/aside $PGDATA/pg_twophase")
+    db.sql("CREATE TABLE later ()")
+    db.expect_refusal("cannot replay the WAL, so nothing was changed: FATAL:  could not open directory", pass_second())
+    snapshot = db.snapshots()[0]["id"]
+    db.spec["volumes"].pop()
+    db.deploy("--force")
+    db.expect_refusal("give it the volumes of that time", snapshot=snapshot)
+    expect("the table", db.sql("SELECT to_regclass('later')::text"), ["later"])
+    lab.hosts.kith("down", "odd", "--volumes")
+
+
 def absent_repository(lab):
     """Much WAL brings the next backup forward. Without the repository, the volume keeps only a tenth of the disk."""
     db = lab.solo.db
@@ -449,8 +467,8 @@ def without_btrfs(lab):
     ledger.audit(db, saved)
 
 
-STEPS = (single_host, second_thoughts, snapshot_restores, bad_input, absent_repository, slow_initialization, major_upgrade,
-         ten_restores, repository_alone, without_btrfs)
+STEPS = (single_host, second_thoughts, snapshot_restores, bad_input, unusable_backups, absent_repository, slow_initialization,
+         major_upgrade, ten_restores, repository_alone, without_btrfs)
 
 
 def main():

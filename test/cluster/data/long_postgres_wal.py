@@ -8,6 +8,7 @@ import contextlib
 import itertools
 import os
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -16,7 +17,7 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from sync_lab import PASSWORD, Client, enter_namespaces, run_steps, started_shop  # noqa: E402
+from sync_lab import PASSWORD, VOLUME, Client, enter_namespaces, run_steps, started_shop  # noqa: E402
 
 from cluster import Failed, Skipped, expect, expect_in, finish, wait  # noqa: E402
 from copy_lab import sh  # noqa: E402
@@ -84,6 +85,51 @@ def power_is_lost_while_the_wal_moves(shop):
         expect("pg_wal is a link", (shop.pgdata(home) / "pg_wal").is_symlink(), data is with_key)
 
 
+def stop_by_power_loss(shop):
+    """Leaves the service stopped, with its last commits only in the WAL outside the pool. Returns the client that made them."""
+    home = shop.named(shop.volume()["host"])
+    other = next(server for server in shop.servers if server is not home)
+    client = Client(other.address)
+    home.power_off()
+    client.stopped.set()
+    shop.hosts.kith("stop", "shop-db", via=other)
+    shop.reboot(home)
+    shop.hosts.await_voters()
+    wait("the stop", lambda: [i["state"] for i in shop.hosts.query("instances", "shop-db", via=home)] == ["stopped"], 60, 0.5)
+    expect("pg_wal is a link", (shop.pgdata(home) / "pg_wal").is_symlink(), True)
+    return client
+
+
+def list_missing_commits(client):
+    present = set(wait("the database", lambda: client.execute("SELECT n FROM numbers UNION SELECT -1"), 120, 0.5))
+    return [n for _, n in client.acknowledged if n not in present]
+
+
+def a_revert_retains_the_wal_that_a_power_loss_has_left_outside(shop):
+    """The replaced data are complete, so the revert can be undone."""
+    shop.deploy({"sync": "postgres", "snapshots": 3})
+    Client(shop.servers[0].address).finish()
+    snapshot = re.search(r"\b[0-9A-Z]{26}\b", shop.hosts.kith("volume", "snapshot", VOLUME))[0]
+    client = stop_by_power_loss(shop)
+    earlier = {entry["id"] for entry in shop.hosts.query("volume", "snapshots", VOLUME)}
+    shop.hosts.kith("volume", "revert", VOLUME, snapshot)
+    shop.hosts.kith("start", "shop-db")
+    expect("commits that the revert has discarded", len(list_missing_commits(client)), len(client.acknowledged))
+    [replaced] = {entry["id"] for entry in shop.hosts.query("volume", "snapshots", VOLUME)} - earlier
+    shop.hosts.kith("volume", "revert", VOLUME, replaced)
+    expect("missing commits", list_missing_commits(client), [])
+
+
+def the_wal_leaves_the_pool_with_its_volume_after_a_power_loss(shop):
+    """No server has moved it back by then."""
+    shop.deploy({"sync": "postgres", "snapshots": 1})
+    client = stop_by_power_loss(shop)
+    shop.deploy(**{"x-kith": {}})
+    expect("missing commits", list_missing_commits(client), [])
+    home = shop.named(shop.volume()["host"])
+    wait("no WAL outside the volume", lambda: not home.shell(f"ls {home.data}/data/_wal 2>/dev/null || true"), 30, 0.5)
+
+
 @contextlib.contextmanager
 def released_daemon(shop, server):
     """Reboots the server into release 0.4.0, and then back."""
@@ -131,7 +177,9 @@ def main():
     program("postgres")
     enter_namespaces(15)
     with started_shop(plain_pools="plain" in sys.argv) as shop:
-        return run_steps(shop, every_snapshot_recovers, power_is_lost_while_the_wal_moves, an_older_daemon_starts_nothing_without_the_wal,
+        return run_steps(shop, every_snapshot_recovers, power_is_lost_while_the_wal_moves,
+                         a_revert_retains_the_wal_that_a_power_loss_has_left_outside,
+                         the_wal_leaves_the_pool_with_its_volume_after_a_power_loss, an_older_daemon_starts_nothing_without_the_wal,
                          the_key_is_refused_beside_an_older_host)
 
 
