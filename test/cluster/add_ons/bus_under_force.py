@@ -146,12 +146,14 @@ class Publisher(Client):
         self.patience_s = patience_s
         self.acknowledged = []  # when each was
         self.rests = False
+        self.begun = 0  # how many messages were sent at least once
         super().__init__(cluster)
 
     def step(self, nats):
-        if self.rests:
-            return
         number = len(self.acknowledged)
+        if self.rests and self.begun == number:
+            return
+        self.begun = number + 1
         reply = "%s.%d" % (nats.inbox, number)
         until = time.monotonic() + AGAIN_S
         nats.socket.settimeout(self.patience_s)
@@ -167,6 +169,14 @@ class Publisher(Client):
     def goes_on(self):
         before = len(self.acknowledged)
         wait("acknowledgements of " + self.subject, lambda: len(self.acknowledged) > before + 20, 90)
+
+    @contextlib.contextmanager
+    def paused(self):
+        """Begins once the last message is acknowledged."""
+        self.rests = True
+        wait("a pause of " + self.subject, lambda: self.begun == len(self.acknowledged), 60)
+        yield
+        self.rests = False
 
     @contextlib.contextmanager
     def watched(self, what, most_s=None):
@@ -327,17 +337,25 @@ def servers_are_restarted(cluster):
     nothing_is_lost(cluster)
 
 
+def have_equal_copies(cluster, stream):
+    counts = copies_of(cluster, stream)
+    expect("the messages of each copy", counts, counts[:1] * 3)
+    return True
+
+
 def servers_are_upgraded(cluster):
     """The program $KITH_NATS_AFTER takes the place of the one that runs, on all hosts at once."""
     program = server_program(cluster.folder)
     os.replace(shutil.copy(os.environ["KITH_NATS_AFTER"], program + ".new"), program)
     with cluster.load.watched("another version"):
-        kith(cluster, "stop", "kith-nats", "--wait")
+        # Version 2.9 writes a repetition to its Raft log and discards it later. A newer one stores what it finds there.
+        with cluster.load.paused(), cluster.rotten.paused(), cluster.work.paused():
+            kith(cluster, "stop", "kith-nats", "--wait")
         kith(cluster, "start", "kith-nats")
         whole_again(cluster)
     nothing_is_lost(cluster)
     cluster.load.rests = True
-    wait("three equal copies", lambda: len(set(copies_of(cluster, "LOAD"))) == 1, 30, 0.5)
+    wait("three equal copies", lambda: have_equal_copies(cluster, "LOAD"), 30, 0.5)
     cluster.load.rests = False
     made = cluster.kith("queue", "new", "later-on", addr=cluster.running()[0].socket, check=False)
     expect("a new queue, without a warning", (made.returncode, made.stderr), (0, ""))
