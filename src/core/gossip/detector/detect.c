@@ -560,6 +560,15 @@ bool detect_is_suspected(const struct detect *d, const struct ulid *id)
     return ps && ps->suspected;
 }
 
+bool detect_is_unconfirmed(const struct detect *d, const struct turn *t, const struct member *m)
+{
+    struct probe_state_tree tree = d->probe_states;
+    const struct probe_state *ps = probe_state_find(&tree, &m->id);
+    const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
+    return ps && ps->is_subject && ps->base_rtt_us == 0 && verdict &&
+           verdict->version.major >= m->incarnation;
+}
+
 uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id)
 {
     struct probe_state_tree tree = d->probe_states;

@@ -51,6 +51,8 @@ void detect_on_time(struct detect *d, struct turn *t);
 kith_time detect_deadline(const struct detect *d);
 
 bool detect_is_suspected(const struct detect *d, const struct ulid *id);
+/* Whether the member counts as alive only because its verdict was withdrawn, and has not responded since. */
+bool detect_is_unconfirmed(const struct detect *d, const struct turn *t, const struct member *m);
 uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id); /* 0 if not measured */
 kith_time detect_overload_us(const struct detect *d);                  /* local_health_overload() */
 bool detect_is_isolated(const struct detect *d); /* see failure_quorum_is_isolated() */

@@ -87,7 +87,8 @@ static void fill_member_info(const struct gossip_request *r, const struct turn *
         .quarantine_until_ms = cordon_quarantined_until(t->state, &m->id, t->wall_us / KITH_MS),
         .is_voter = r->core->first_start.stage == FIRST_START_OVER && votes_is_voter(t->state, m),
     };
-    if (m->state == MEMBER_STATE_ALIVE && detect_is_suspected(r->detect, &m->id))
+    if (m->state == MEMBER_STATE_ALIVE &&
+        (detect_is_suspected(r->detect, &m->id) || detect_is_unconfirmed(r->detect, t, m)))
         ret->state = MEMBER_STATE_SUSPECT;
     if (!m->row)
         return;

@@ -311,6 +311,31 @@ static void any_peer_estimates_the_rtt_between_two_others(void **unused)
     cluster_free(c);
 }
 
+/* The last host withdraws its verdicts when another one returns, because it may have been the one that was cut off. */
+static void a_host_that_is_off_is_not_listed_as_alive_when_another_returns(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(3);
+    struct arena mem = {0};
+    struct member_info info;
+    size_t n;
+    for (size_t i = 0; i < 2; i++) {
+        node_vanish(c, i);
+        cluster_run(c, 15 * KITH_SEC);
+    }
+    node_start(c, 0);
+    for (int step = 0; step < 200; step++) {
+        cluster_run(c, 100 * KITH_MS);
+        assert_true(asked(c, 2, false, "n1", &info, &mem, &n));
+        assert_int_not_equal(info.state, MEMBER_STATE_ALIVE);
+    }
+    assert_int_equal(info.state, MEMBER_STATE_DEAD);
+    assert_true(asked(c, 2, false, "n0", &info, &mem, &n));
+    assert_int_equal(info.state, MEMBER_STATE_ALIVE);
+    arena_deinit(&mem);
+    cluster_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -323,6 +348,7 @@ int main(void)
         cmocka_unit_test(forget_by_a_shared_name_picks_the_dead_member),
         cmocka_unit_test(row_of_a_revoked_node_is_dropped_from_any_sender),
         cmocka_unit_test(invalid_request_gets_an_explanatory_error),
+        cmocka_unit_test(a_host_that_is_off_is_not_listed_as_alive_when_another_returns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
