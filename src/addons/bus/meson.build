@@ -79,6 +79,7 @@ kith_bus = static_library(
         'rules/daemon/bus_tap.c',
         'server/bus_enable.c',
         'server/bus_grow.c',
+        'server/bus_grow_chunks.c',
         'server/bus_grow_claim.c',
         'server/bus_grow_restore.c',
         'server/bus_growing.c',

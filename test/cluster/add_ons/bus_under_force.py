@@ -308,6 +308,8 @@ def one_becomes_three(cluster):
     with cluster.load.watched("growing", GAP_S), begun(cluster, "messages", "grow", os.path.join(cluster.folder, "copy")) as grow:
         while grow.poll() is None:
             told.add(cluster.kith("send", "load", "1000000000", addr=cluster.peers[1].socket, check=False).stderr)
+        if grow.returncode:
+            print(kith(cluster, "logs", "kith-nats", "-n", "150"), flush=True)
         expect("its status", grow.returncode, 0)
     expect("senders that are told to make a stream", [text for text in told if " new " in text], [])
     whole_again(cluster)

@@ -70,28 +70,6 @@ static int park_stream(struct grow *g, const char *name, const json_t *config)
     return status;
 }
 
-/* Each chunk must be acknowledged. An empty chunk ends the snapshot. */
-static int write_chunks(struct bus_link *b, FILE *file)
-{
-    struct nats_frame f;
-
-    for (;;) {
-        int r = nats_next(b->nats, &f, clock_now_us() + GROW_WAIT_US);
-
-        if (r)
-            return bus_report_error(b, r);
-        if (f.payload.len && fwrite(f.payload.data, 1, f.payload.len, file) != f.payload.len)
-            return kith_failed("cannot write the snapshot: %s", strerror(errno));
-        if (!f.payload.len)
-            return fflush(file) == 0 && fsync(fileno(file)) == 0
-                       ? KITH_DONE
-                       : kith_failed("cannot write the snapshot: %s", strerror(errno));
-        r = nats_reply_empty(b->nats, &f, clock_now_us() + GROW_WAIT_US);
-        if (r)
-            return bus_report_error(b, r);
-    }
-}
-
 /* Chunks use a separate connection, because they may overtake the response, and a pending request drops all other
  * messages. The subscription must use their exact subject: servers wait 2 s for it, and ignore wildcards. */
 static int fetch_snapshot(struct grow *g, const char *name, FILE *file)
@@ -112,7 +90,7 @@ static int fetch_snapshot(struct grow *g, const char *name, FILE *file)
                      &g->bus, "STREAM.SNAPSHOT", name,
                      json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK));
     if (status == KITH_DONE)
-        status = write_chunks(&other, file);
+        status = grow_receive_chunks(&other, file);
     bus_close(&other);
     return status;
 }

@@ -4,6 +4,8 @@
  * steps. */
 #include "addons/bus/nats/bus_link.h"
 
+#include <stdio.h>
+
 #define GROW_CHUNK    262144          /* Bytes per snapshot chunk. */
 #define GROW_WAIT_US  (60 * KITH_SEC) /* Timeout for each chunk of a snapshot. */
 #define GROW_START_MS 120000
@@ -25,6 +27,10 @@ int grow_file_error(const char *what, const char *path, int error);
 int grow_claim(struct grow *g);
 int grow_release(struct grow *g);            /* Call once no stream is closed or missing. */
 bool grow_has_streams(const struct grow *g); /* Whether the directory has saved streams. */
+
+/* Both return an exit status. The sender waits for a responder until b->deadline_us. */
+int grow_receive_chunks(struct bus_link *b, FILE *file);
+int grow_send_chunks(struct bus_link *b, const char *subject, FILE *file);
 
 /* Restores each saved stream, and removes its files. Returns an exit status. */
 int grow_restore(struct grow *g);

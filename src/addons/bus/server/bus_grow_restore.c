@@ -45,27 +45,6 @@ static int free_stream_name(struct grow *g, const char *name)
     return NAME_CONFLICT;
 }
 
-static int send_chunks(struct grow *g, const char *to, FILE *file)
-{
-    struct bytes subject = bytes_str(to);
-    static uint8_t chunk[GROW_CHUNK];
-    struct nats_frame f;
-    size_t len;
-
-    do {
-        len = fread(chunk, 1, sizeof(chunk), file);
-        int r = nats_request(
-            g->bus.nats, (struct nats_message){.subject = subject, .payload = bytes_of(chunk, len)},
-            &f, clock_now_us() + GROW_WAIT_US);
-
-        if (r)
-            return bus_report_error(&g->bus, r);
-        if (f.payload.len && memmem(f.payload.data, f.payload.len, "\"error\"", 7))
-            return kith_failed("it is refused: " BYTES_FMT, BYTES_ARG(f.payload));
-    } while (len);
-    return KITH_DONE;
-}
-
 static json_t *read_config(const struct grow *g, const char *name)
 {
     struct buf path = {0};
@@ -114,7 +93,7 @@ static int upload_snapshot(struct grow *g, const char *name, FILE *file)
     json_object_set_new(config, "description", json_string(RESTORE_MARK));
     json_t *begun = begin_restore(g, name, config);
     const char *to = json_string_value(json_object_get(begun, "deliver_subject"));
-    int status = to ? send_chunks(g, to, file) : KITH_FAILED;
+    int status = to ? grow_send_chunks(&g->bus, to, file) : KITH_FAILED;
 
     json_decref(begun);
     json_decref(config);
