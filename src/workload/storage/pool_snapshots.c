@@ -177,6 +177,9 @@ static bool run_order(struct snapshot_task *s)
         if (!pool_subvolume_delete(&s->pool, snapshot_path(s, &order->remove[k])))
             return false;
     }
+    /* Their rows are deleted next, so nothing would remove one that a power loss has brought back. */
+    if (order->remove_n && !backup_job_sync(s->job, s->pool.root))
+        return false;
     if (!pool_subvolume_delete(&s->pool, s->staged) ||
         (!ulid_is_zero(&order->generation) && !change_generation(s)))
         return false;

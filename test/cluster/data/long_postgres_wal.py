@@ -19,7 +19,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from sync_lab import PASSWORD, VOLUME, Client, enter_namespaces, run_steps, started_shop  # noqa: E402
 
-from cluster import Failed, Skipped, expect, expect_in, finish, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, expect_not_in, finish, wait  # noqa: E402
 from copy_lab import sh  # noqa: E402
 from postgres_snapshots import checkpointing_load, expect_recovery, program  # noqa: E402
 
@@ -85,6 +85,10 @@ def power_is_lost_while_the_wal_moves(shop):
         expect("pg_wal is a link", (shop.pgdata(home) / "pg_wal").is_symlink(), data is with_key)
 
 
+def take_snapshot(shop):
+    return re.search(r"\b[0-9A-Z]{26}\b", shop.hosts.kith("volume", "snapshot", VOLUME))[0]
+
+
 def stop_by_power_loss(shop):
     """Leaves the service stopped, with its last commits only in the WAL outside the pool. Returns the client that made them."""
     home = shop.named(shop.volume()["host"])
@@ -109,7 +113,7 @@ def a_revert_retains_the_wal_that_a_power_loss_has_left_outside(shop):
     """The replaced data are complete, so the revert can be undone."""
     shop.deploy({"sync": "postgres", "snapshots": 3})
     Client(shop.servers[0].address).finish()
-    snapshot = re.search(r"\b[0-9A-Z]{26}\b", shop.hosts.kith("volume", "snapshot", VOLUME))[0]
+    snapshot = take_snapshot(shop)
     client = stop_by_power_loss(shop)
     earlier = {entry["id"] for entry in shop.hosts.query("volume", "snapshots", VOLUME)}
     shop.hosts.kith("volume", "revert", VOLUME, snapshot)
@@ -128,6 +132,18 @@ def the_wal_leaves_the_pool_with_its_volume_after_a_power_loss(shop):
     expect("missing commits", list_missing_commits(client), [])
     home = shop.named(shop.volume()["host"])
     wait("no WAL outside the volume", lambda: not home.shell(f"ls {home.data}/data/_wal 2>/dev/null || true"), 30, 0.5)
+
+
+def a_removed_snapshot_does_not_return_after_a_power_loss(shop):
+    """No row would name it, so it would keep its space for good."""
+    shop.deploy({"snapshots": 1})
+    home = shop.named(shop.volume()["host"])
+    snapshot = take_snapshot(shop)
+    shop.hosts.kith("volume", "snapshot", VOLUME, "--remove", snapshot)
+    shop.reboot(home)
+    shop.hosts.await_voters()
+    Client(home.address).finish()
+    expect_not_in("the pool", snapshot, home.shell(f"find {home.data}/data/_pool -maxdepth 3"))
 
 
 @contextlib.contextmanager
@@ -179,7 +195,8 @@ def main():
     with started_shop(plain_pools="plain" in sys.argv) as shop:
         return run_steps(shop, every_snapshot_recovers, power_is_lost_while_the_wal_moves,
                          a_revert_retains_the_wal_that_a_power_loss_has_left_outside,
-                         the_wal_leaves_the_pool_with_its_volume_after_a_power_loss, an_older_daemon_starts_nothing_without_the_wal,
+                         the_wal_leaves_the_pool_with_its_volume_after_a_power_loss,
+                         a_removed_snapshot_does_not_return_after_a_power_loss, an_older_daemon_starts_nothing_without_the_wal,
                          the_key_is_refused_beside_an_older_host)
 
 
