@@ -1,4 +1,4 @@
-/* Transfers a stream's snapshot between a server and a file. Each chunk is acknowledged, and an empty one is the last. */
+/* Transfers a stream's snapshot between a server and a file. Each chunk is acknowledged, and the last is empty. */
 #include "addons/bus/server/bus_grow.h"
 
 #include <errno.h>

@@ -24,9 +24,9 @@
  * Plumtree (Leitao, Pereira, Rodrigues, 2007) builds the tree from the payloads themselves, but with several origins
  * each prunes links that another needs. Its lazy links and pulls (broadcast.h) deliver wherever the tree is broken.
  *
- * The sides of a partition replace their links to each other, so the overlay stays split when it heals. A root therefore
- * also sends some beacons to random members, and one with another root requests a link. So do peers that stay without a
- * root.
+ * The sides of a partition replace their links to each other, so the overlay would stay split when it heals. Roots, and
+ * peers that stay without one, therefore send some beacons to random members. A receiver with another root then
+ * requests a link.
  *
  * Until the first beacon arrives, all links are eager.
  */
