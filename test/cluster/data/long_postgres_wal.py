@@ -135,7 +135,7 @@ def the_wal_leaves_the_pool_with_its_volume_after_a_power_loss(shop):
 
 
 def a_removed_snapshot_does_not_return_after_a_power_loss(shop):
-    """No row would name it, so it would keep its space for good."""
+    """No row would name it, so it would keep its space permanently."""
     shop.deploy({"snapshots": 1})
     home = shop.named(shop.volume()["host"])
     snapshot = take_snapshot(shop)
