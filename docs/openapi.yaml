@@ -1199,7 +1199,7 @@ paths:
     get:
       operationId: eviction
       tags: [alerts]
-      summary: Show whether containers that fill a disk are evicted.
+      summary: Show whether containers that exhaust a disk or the memory are evicted.
       responses:
         '200':
           description: Success.
@@ -1210,7 +1210,7 @@ paths:
     put:
       operationId: putEviction
       tags: [alerts]
-      summary: Turn the eviction of containers that fill a disk on or off.
+      summary: Turn the eviction of containers that exhaust a disk or the memory on or off.
       parameters:
       - {$ref: '#/components/parameters/timeout'}
       requestBody:

@@ -377,13 +377,13 @@ static const struct verb verbs[] = {
      "kith earn off", kith_earn},
     {"earn serve", "", 0, 0, 0, "run the service kith-earn", NULL, NULL, kith_earn},
     {"earn", "", 0, 0, 0, "show what idle capacity earns", NULL, "kith earn", kith_earn},
-    {"eviction on", "", 0, 0, 0, "evict containers without data that fill a disk",
-     "Such a container is killed, and its writable layer is deleted. It restarts on the same host, after\n"
-     "a delay. This is the default in new clusters. See docs/guides/operate/memory-and-disk.md.\n",
+    {"eviction on", "", 0, 0, 0, "evict containers without data that exhaust a disk or the memory",
+     "Such a container is killed, and restarts on the same host. If it has filled a disk, its writable\n"
+     "layer is deleted. This is the default in new clusters. See docs/guides/operate/memory-and-disk.md.\n",
      "kith cluster eviction on", kith_eviction_on},
-    {"eviction off", "", 0, 0, 0, "report containers that fill a disk, and let them run", NULL,
+    {"eviction off", "", 0, 0, 0, "report containers that exhaust a host, and let them run", NULL,
      "kith cluster eviction off", kith_eviction_off},
-    {"eviction", "", 0, 0, 0, "show whether containers that fill a disk are evicted", NULL,
+    {"eviction", "", 0, 0, 0, "show whether containers that exhaust a host are evicted", NULL,
      "kith cluster eviction", kith_eviction},
     {"heal on", "", 0, 0, 0, "turn auto-remediation on", NULL, "kith cluster heal on",
      kith_heal_on},

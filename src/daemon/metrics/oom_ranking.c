@@ -4,6 +4,7 @@
 #include "daemon/metrics/usage.h"
 #include "lib/base/mem.h"
 #include "lib/os/file.h"
+#include "lib/os/log.h"
 #include "lib/os/procfs.h"
 #include "workload/runtime/confine.h"
 #include "workload/runtime/memory_group.h"
@@ -18,10 +19,12 @@
 #define LOW_DIVISOR      4
 #define SHORT_DIVISOR    8
 #define ROUTINE_INTERVAL (1 * KITH_MIN)
-#define SCORE_STEP       50 /* so that a score rarely changes */
+#define EVICTION_PAUSE                                                                             \
+    (5 * KITH_SEC)    /* for the victim to exit, and the others to load their code again */
+#define SCORE_STEP 50 /* so that a score rarely changes */
 /* After a scan, as a multiple of its CPU time. A host may be short of memory all the time. */
 #define PAUSE_FACTOR 100
-/* Of the host's memory: see should_kill_all(). */
+/* Of the host's memory: see is_large() and should_kill_all(). */
 #define LARGE_INSTANCE_DIVISOR 10
 #define SMALL_PROCESS_DIVISOR  20
 
@@ -42,6 +45,7 @@ struct ranked_instance {
     int score;                   /* the last one written */
     bool is_settled; /* it was written twice, which covers a fork during the first time */
     bool kills_all;  /* see should_kill_all() */
+    uint64_t bytes;  /* at the last scan */
 };
 
 struct oom_ranking {
@@ -52,6 +56,7 @@ struct oom_ranking {
     struct memory_gauge gauge;
     uint64_t all_kills;
     kith_time routine_us, earliest_us; /* of the next scan */
+    kith_time next_eviction_us;
 };
 
 static bool has_new_kills(struct kill_counter *c)
@@ -151,13 +156,18 @@ static struct footprint measure_instance(const struct oom_ranking *r, uint32_t i
                               largest_pages * page_bytes};
 }
 
+static bool is_large(const struct ranked_process *p, uint64_t bytes, uint64_t total_bytes)
+{
+    return p->score_beyond >= OOM_SCORE_OTHER &&
+           bytes > p->reserved_bytes + total_bytes / LARGE_INSTANCE_DIVISOR;
+}
+
 /* The kernel drops the cached code of all programs before each kill. If a kill frees too little to load that again,
  * the host thrashes for minutes, and its volumes fail over. */
 static bool should_kill_all(const struct ranked_process *p, struct footprint used,
                             uint64_t total_bytes)
 {
-    return p->score_beyond >= OOM_SCORE_OTHER &&
-           used.bytes > p->reserved_bytes + total_bytes / LARGE_INSTANCE_DIVISOR &&
+    return is_large(p, used.bytes, total_bytes) &&
            used.largest_bytes < total_bytes / SMALL_PROCESS_DIVISOR;
 }
 
@@ -228,7 +238,7 @@ static struct metric_usage *rank_instances(struct oom_ranking *r, uint64_t total
             continue;
         struct footprint used = measure_instance(r, k);
 
-        usages[k].memory_bytes = used.bytes;
+        usages[k].memory_bytes = r->instances[k].bytes = used.bytes;
         r->instances[k].kills_all = should_kill_all(p, used, total_bytes);
         memory_group_set_kill_all(&r->instances[k].counter.group, r->instances[k].kills_all);
         apply_score(r, k, choose_score(p, used.bytes, total_bytes));
@@ -236,13 +246,42 @@ static struct metric_usage *rank_instances(struct oom_ranking *r, uint64_t total
     return usages;
 }
 
+/* As the kernel would rank the instance if it were one process. */
+static uint64_t rank_as_victim(const struct ranked_instance *i, uint64_t total_bytes)
+{
+    return (uint64_t)choose_score(&i->process, i->bytes, total_bytes) +
+           i->bytes * OOM_SCORE_MAX / total_bytes;
+}
+
+/* The kernel kills only once it has no page cache left to drop, and until then the host can stall for many seconds. If
+ * the next victim may not be evicted, no other takes its place. This bypasses the core and runc, which stall too. */
+static bool evict_next_victim(struct oom_ranking *r, uint64_t total_bytes, kith_time now_us)
+{
+    struct ranked_instance *next = r->instances;
+
+    for (uint32_t k = 1; k < r->instances_n; k++) {
+        if (rank_as_victim(&r->instances[k], total_bytes) > rank_as_victim(next, total_bytes))
+            next = &r->instances[k];
+    }
+    if (!r->instances_n || !next->process.is_evictable || !next->counter.group.dir ||
+        !is_large(&next->process, next->bytes, total_bytes) || !is_supervised(next))
+        return false;
+    memory_group_record_kill(&next->counter.group);
+    confine_kill_group(next->counter.group.dir);
+    log_line(LOG_WARN_, "killed instance %s, because this host is thrashing for lack of memory",
+             ulid_text(&next->process.instance).s);
+    r->next_eviction_us = now_us + EVICTION_PAUSE;
+    return true;
+}
+
 /* A group without a limit loses a process only if the host runs out. */
-static void find_victims(struct oom_ranking *r, struct event_pressure *ret, struct arena *mem)
+static void find_victims(struct oom_ranking *r, bool has_evicted, struct event_pressure *ret,
+                         struct arena *mem)
 {
     uint64_t before = r->all_kills;
 
     r->all_kills = memory_gauge_count_kills(&r->gauge);
-    if (r->all_kills == before)
+    if (r->all_kills == before && !has_evicted)
         return;
     struct ulid *victims = arena_array(mem, r->instances_n, sizeof(*victims));
 
@@ -300,7 +339,11 @@ bool oom_ranking_poll(struct oom_ranking *r, kith_time now_us, struct event_pres
             ret->other_bytes = measure_other_users(r, level, usages, now_us);
         }
     }
+    bool has_evicted = memory_gauge_detect_thrashing(&r->gauge, level, now_us) &&
+                       now_us >= r->next_eviction_us &&
+                       evict_next_victim(r, level.total_bytes, now_us);
+
     /* After the scan, so that a kill that has distorted it is in the same report. */
-    find_victims(r, ret, mem);
+    find_victims(r, has_evicted, ret, mem);
     return ret->host_oom || ret->usages_n;
 }

@@ -3,7 +3,7 @@
 /*
  * Keeps the OOM scores of running instances (core/wire/oom_scores.h) in line with their usage, and notices kills for
  * lack of memory on the host. The kernel knows nothing of reservations, and compares single processes: a leak in many
- * small workers would outlive every other service.
+ * small workers would outlive every other service. If the host thrashes, a large evictable instance is killed here.
  *
  * Usage is measured at each poll while less than a quarter of the memory is available, and otherwise once a minute.
  */

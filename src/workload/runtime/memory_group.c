@@ -8,10 +8,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #define MEMINFO_MAX 512 /* for its first three lines */
 #define VMSTAT_MAX  (16 << 10)
+/* Not in the namespace `user`, which a container could write. */
+#define KILLS_ATTRIBUTE "trusted.kith.oom_kills"
+/* Of the memory, available: below the first, faults are counted, and below the second they can be thrashing. */
+#define WATCHED_DIVISOR   4
+#define THRASHING_DIVISOR 16
+/* A backup that reads a large file replaces the page cache too, but causes no major faults. */
+#define THRASHING_MAJOR_FAULTS_PER_S 30
 
 struct memory_group memory_group_find(const char *root, pid_t pid)
 {
@@ -96,9 +104,26 @@ uint64_t memory_group_measure_held(const struct memory_group *g)
     return swapped + sum_numbers(g->dir, "memory.stat", g->v2 ? v2_keys : v1_keys);
 }
 
+static uint64_t count_recorded_kills(const struct memory_group *g)
+{
+    uint64_t count;
+
+    return g->dir && getxattr(g->dir, KILLS_ATTRIBUTE, &count, sizeof(count)) == sizeof(count)
+               ? count
+               : 0;
+}
+
 uint64_t memory_group_count_kills(const struct memory_group *g)
 {
-    return read_number(g->dir, g->v2 ? "memory.events.local" : "memory.oom_control", "oom_kill ");
+    return read_number(g->dir, g->v2 ? "memory.events.local" : "memory.oom_control", "oom_kill ") +
+           count_recorded_kills(g);
+}
+
+void memory_group_record_kill(const struct memory_group *g)
+{
+    uint64_t count = count_recorded_kills(g) + 1;
+
+    setxattr(g->dir, KILLS_ATTRIBUTE, &count, sizeof(count), /* flags= */ 0);
 }
 
 uint64_t memory_group_count_ooms(const struct memory_group *g)
@@ -177,8 +202,10 @@ uint64_t memory_gauge_count_kills(const struct memory_gauge *m)
 }
 
 /* Returns whether the group has a limit. */
-static bool apply_limit(struct memory_level *level, const char *dir, bool v2, uint64_t host_bytes)
+static bool apply_limit(struct memory_gauge *m, struct memory_level *level, const char *dir,
+                        uint64_t host_bytes)
 {
+    bool v2 = m->group->v2;
     uint64_t limit = read_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", "");
 
     if (!limit || limit >= host_bytes)
@@ -191,8 +218,10 @@ static bool apply_limit(struct memory_level *level, const char *dir, bool v2, ui
     used = used > cache ? used - cache : 0;
     uint64_t available = limit > used ? limit - used : 0;
 
-    if (available < level->available_bytes)
+    if (available < level->available_bytes) {
         *level = (struct memory_level){limit, available};
+        m->source_len = strlen(dir);
+    }
     return true;
 }
 
@@ -205,6 +234,7 @@ struct memory_level memory_gauge_measure(struct memory_gauge *m, kith_time now_u
     struct memory_level level = {host_bytes, number_after(text, "MemAvailable:") << 10};
     const struct memory_group *g = m->group;
 
+    m->source_len = 0;
     if (!g->dir || now_us < m->unlimited_until_us)
         return level;
     char *dir = mem_str(g->dir);
@@ -212,9 +242,51 @@ struct memory_level memory_gauge_measure(struct memory_gauge *m, kith_time now_u
 
     for (char *end = dir + strlen(dir); end; end = strrchr(dir + g->mount_len, '/')) {
         *end = '\0';
-        is_limited |= apply_limit(&level, dir, g->v2, host_bytes);
+        is_limited |= apply_limit(m, &level, dir, host_bytes);
     }
     mem_free(dir);
     m->unlimited_until_us = is_limited ? 0 : now_us + MEMORY_GAUGE_LIMIT_INTERVAL;
     return level;
+}
+
+static struct memory_faults count_faults(const struct memory_gauge *m, kith_time now_us)
+{
+    struct memory_faults f = {.source_len = m->source_len, .time_us = now_us};
+    const struct memory_group *g = m->group;
+    char text[VMSTAT_MAX];
+
+    if (!m->source_len) {
+        read_until(m->vmstat_fd, text, sizeof(text), "\npgmajfault "); /* the later of the two */
+        f.refaults = number_after(text, "\nworkingset_refault_file ");
+        f.major_faults = number_after(text, "\npgmajfault ");
+        return f;
+    }
+    snprintf(text, sizeof(text), "%.*s", (int)m->source_len, g->dir);
+    f.refaults = read_number(text, "memory.stat",
+                             g->v2 ? "workingset_refault_file " : "total_workingset_refault_file ");
+    f.major_faults = read_number(text, "memory.stat", g->v2 ? "pgmajfault " : "total_pgmajfault ");
+    return f;
+}
+
+static uint64_t per_second(uint64_t before, uint64_t after, kith_time elapsed_us)
+{
+    return after > before ? (after - before) * KITH_SEC / (uint64_t)elapsed_us : 0;
+}
+
+bool memory_gauge_detect_thrashing(struct memory_gauge *m, struct memory_level level,
+                                   kith_time now_us)
+{
+    struct memory_faults before = m->faults;
+    bool is_watched = level.available_bytes < level.total_bytes / WATCHED_DIVISOR;
+
+    m->faults = is_watched ? count_faults(m, now_us) : (struct memory_faults){0};
+    if (level.available_bytes >= level.total_bytes / THRASHING_DIVISOR || !before.time_us ||
+        before.time_us >= now_us || before.source_len != m->source_len)
+        return false;
+    kith_time elapsed_us = now_us - before.time_us;
+    uint64_t available_pages = level.available_bytes / (uint64_t)sysconf(_SC_PAGESIZE);
+
+    return per_second(before.refaults, m->faults.refaults, elapsed_us) > available_pages &&
+           per_second(before.major_faults, m->faults.major_faults, elapsed_us) >=
+               THRASHING_MAJOR_FAULTS_PER_S;
 }

@@ -8,7 +8,9 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 from unittest import mock
@@ -24,6 +26,16 @@ SMALL_DISKS = dict.fromkeys((1, 2, 3), ("4G", "ext4"))
 # Each worker is smaller than the database and than kithd.
 LEAK = "for n in $(seq 128); do dd if=/dev/zero bs=4M count=1 | sleep 3600 & sleep 0.2; done"
 HOG = "exec dd if=/dev/zero of=/dev/null bs=400M count=1"
+READER = """import mmap, random, sys
+with open(sys.argv[1], "w+b") as file:
+    for _ in range(96):
+        file.write(bytes(1 << 20))
+    file.flush()
+    pages = mmap.mmap(file.fileno(), 0)
+pages.flush()
+print(flush=True)
+for _ in range(10 ** 9):
+    pages[random.randrange(len(pages))]"""
 
 
 def fill_script(directory, pause_s):
@@ -89,7 +101,7 @@ def expect_unharmed(bank):
 
 @contextlib.contextmanager
 def host_in_cgroup():
-    """Yields the cluster, and a function that leaves its only host 160 MiB."""
+    """Yields the cluster, and a function that leaves its only host 160 MiB. `cluster.group` is that host's cgroup."""
     own = re.search(r"^\d+:memory:(.*)", Path("/proc/self/cgroup").read_text(), re.M)
     if not own:
         raise Skipped("only with cgroup v1 are containers below their daemon's group")
@@ -112,6 +124,7 @@ def host_in_cgroup():
         with CopyCluster(1) as cluster:
             peer, command = cluster.peers[0], cluster.peers[0].command
             group.mkdir()
+            cluster.group = group
             (group / "memory.limit_in_bytes").write_text(str(2048 * MIB))  # kithd would notice a first limit only after 10 s
             peer.command = lambda *flags: ["sh", "-ec", 'echo 0 >"$0"; exec "$@"', str(group / "cgroup.procs"), *command(*flags)]
             cluster.start().wait_alive(60)
@@ -138,6 +151,37 @@ def a_leak_is_killed_and_named():
         cluster.run("down", "greedy")
         wait("the end of the alert", lambda: not alert(cluster, "out-of-memory"), 120, 0.5)
         expect_unharmed(bank)
+
+
+def a_thrashing_host_evicts_its_largest_user():
+    """The kernel would never kill here, because it can always drop page cache. Kith does, once eviction is on."""
+    with host_in_cgroup() as (cluster, _):
+        cluster.run("cluster", "eviction", "off")
+        deploy(cluster, "small")
+        deploy(cluster, "greedy", "dd if=/dev/zero bs=900M count=1 | sleep 3600")
+        begin(cluster, "greedy")
+        pids = {name: instance(cluster, name)["pid"] for name in ("small-app", "greedy-app")}
+        wait("the allocation", lambda: int((cluster.group / "memory.usage_in_bytes").read_text()) > 900 * MIB, 60)
+        with tempfile.TemporaryDirectory(dir="/var/tmp") as directory, subprocess.Popen(
+                ["sh", "-ec", 'echo 0 >"$0"; exec "$@"', cluster.group / "cgroup.procs", "/usr/bin/python3", "-c", READER,
+                 directory + "/file"], stdout=subprocess.PIPE) as reader:
+            try:
+                reader.stdout.readline()
+                stat = dict(line.split() for line in (cluster.group / "memory.stat").read_text().splitlines())
+                (cluster.group / "memory.swappiness").write_text("0")
+                kernel_bytes = int((cluster.group / "memory.kmem.usage_in_bytes").read_text())
+                limit = int(stat["total_rss"]) + int(stat["total_shmem"]) + kernel_bytes + 40 * MIB
+                (cluster.group / "memory.limit_in_bytes").write_text(str(limit))
+                time.sleep(8)
+                expect("the process without eviction", instance(cluster, "greedy-app")["pid"], pids["greedy-app"])
+                cluster.run("cluster", "eviction", "on")
+                await_why(cluster, "greedy-app", "its host ran out of memory")
+                expect("the reader's exit status", reader.poll(), None)
+            finally:
+                reader.kill()
+        expect_in("the alert", "the largest users are greedy-app", await_alert(cluster, "out-of-memory"))
+        await_restart(cluster, "greedy-app")
+        expect("the other container", instance(cluster, "small-app")["pid"], pids["small-app"])
 
 
 def a_team_does_not_learn_the_culprit():
@@ -357,7 +401,8 @@ def a_slowly_growing_copy_leaves_space_too():
             expect_unharmed(bank)
 
 
-STEPS = (a_leak_is_killed_and_named, a_team_does_not_learn_the_culprit, a_kill_has_its_true_cause, running_instances_are_ranked,
+STEPS = (a_leak_is_killed_and_named, a_thrashing_host_evicts_its_largest_user,
+         a_team_does_not_learn_the_culprit, a_kill_has_its_true_cause, running_instances_are_ranked,
          a_filling_layer_is_evicted, a_filler_that_exits_stays_on_its_host, without_eviction_the_filler_is_named,
          a_volume_has_a_size_limit, an_oversized_volume_is_a_problem_until_files_are_deleted, a_volume_that_fills_its_disk_stays,
          a_copy_leaves_space_for_a_database, a_slowly_growing_copy_leaves_space_too)

@@ -1,4 +1,4 @@
-/* `kith cluster eviction`: whether containers that fill a disk are stopped. */
+/* `kith cluster eviction`: whether containers that exhaust a disk or the memory are killed. */
 #include "cmd/kith/cli_request.h"
 #include "core/wire/gen/heal.h"
 

@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_EVICTION_SETTING_H
 #define KITH_CONTROL_EVICTION_SETTING_H
-/* The cluster's switch for the eviction of containers that fill a disk. */
+/* The cluster's switch for the eviction of containers that exhaust a disk or the memory. */
 #include "core/control/common/context.h"
 
 bool eviction_setting_is_on(const struct state *state);

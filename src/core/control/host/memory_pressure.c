@@ -60,6 +60,7 @@ static struct ranked_process rank_instance(const struct context *c, const struct
         p.score_beyond = OOM_SCORE_RESERVED;
     else
         p.score_beyond = eviction_has_data(c, i) ? OOM_SCORE_DATA : OOM_SCORE_OTHER;
+    p.is_evictable = eviction_is_allowed(c, i);
     p.score_within = reserved ? OOM_SCORE_RESERVED : p.score_beyond;
     return p;
 }
@@ -81,7 +82,7 @@ void memory_pressure_tick(const struct local_instances *locals, struct context *
         if (!i->pid || !i->spec)
             continue;
         struct ranked_process p = rank_instance(c, i);
-        const uint64_t words[] = {hash, p.pid, p.reserved_bytes, p.score_beyond};
+        const uint64_t words[] = {hash, p.pid, p.reserved_bytes, p.score_beyond, p.is_evictable};
 
         hash = hash64(bytes_of(words, sizeof(words)));
         MEM_RESERVE_ONE(all, count, capacity);
@@ -179,6 +180,5 @@ void memory_pressure_print_kill(struct buf *out, const struct context *c, kith_t
 
     if (now_us < m->report_until_us &&
         (ulid_is_zero(&m->culprit) || (s && service_exists(&c->catalog, s))))
-        buf_printf(out, "the kernel killed a process%s%s", buf_cstr(&m->victim),
-                   buf_cstr(&m->culprits));
+        buf_printf(out, "a process%s was killed%s", buf_cstr(&m->victim), buf_cstr(&m->culprits));
 }

@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_WHY_MEMORY_H
 #define KITH_CONTROL_WHY_MEMORY_H
-/* The lines of `kith why` that say who used the memory of a host on which the kernel has killed an instance. */
+/* The lines of `kith why` that say who used the memory of a host on which an instance was killed for lack of it. */
 #include "core/auth/authority.h"
 #include "core/control/catalog/catalog.h"
 #include "core/control/requests/text_reply.h"

@@ -395,6 +395,61 @@ static void kills_of_the_host_are_found_beyond_the_first_page(void **state)
     free(root);
 }
 
+static void put_faults(const char *root, bool in_group, uint64_t refault_mib, uint64_t major_faults)
+{
+    struct buf text = {0};
+
+    buf_printf(&text, "nr_free_pages 1\nworkingset_refault_file %llu\npgmajfault %llu\n",
+               (unsigned long long)(refault_mib << 20) / (unsigned long long)sysconf(_SC_PAGESIZE),
+               (unsigned long long)major_faults);
+    put(root, in_group ? "/sys/fs/cgroup/box/memory.stat" : "/proc/vmstat", buf_cstr(&text));
+    buf_deinit(&text);
+}
+
+static void thrashing_needs_a_shortage_refaults_and_major_faults(void **state)
+{
+    (void)state;
+    static const struct {
+        uint64_t available_mib, refault_mib, major_faults; /* of 1 GiB, and in two seconds */
+        bool is_thrashing;
+    } cases[] = {
+        {20, 400, 600, true},
+        {100, 400, 600, false}, /* a database that is larger than the cache */
+        {20, 400, 10, false},   /* a backup */
+        {20, 30, 600, false},   /* a program starts */
+    };
+
+    for (size_t k = 0; k < 2 * sizeof(cases) / sizeof(*cases); k++) {
+        char *root = rig_temp_dir(), text[64];
+        bool in_group = k % 2;
+        unsigned long long available_mib = cases[k / 2].available_mib;
+
+        put(root, "/proc/self/mountinfo", V2);
+        put(root, "/proc/7/cgroup", "0::/box/app\n");
+        snprintf(text, sizeof(text), "MemTotal: %d kB\nMemAvailable: %llu kB\n",
+                 in_group ? 8 << 20 : 1 << 20, in_group ? 4 << 20 : available_mib << 10);
+        put(root, "/proc/meminfo", text);
+        put(root, "/sys/fs/cgroup/box/memory.max", in_group ? "1073741824\n" : "max\n");
+        snprintf(text, sizeof(text), "%llu\n", (1024 - available_mib) << 20);
+        put(root, "/sys/fs/cgroup/box/memory.current", text);
+        put_faults(root, in_group, 5000, 5000);
+        struct memory_group g = memory_group_find(root, 7);
+        struct memory_gauge gauge = memory_gauge_open(root, &g);
+
+        assert_false(memory_gauge_detect_thrashing(&gauge, memory_gauge_measure(&gauge, KITH_SEC),
+                                                   KITH_SEC));
+        put_faults(root, in_group, 5000 + cases[k / 2].refault_mib,
+                   5000 + cases[k / 2].major_faults);
+        assert_int_equal(memory_gauge_detect_thrashing(
+                             &gauge, memory_gauge_measure(&gauge, 3 * KITH_SEC), 3 * KITH_SEC),
+                         cases[k / 2].is_thrashing);
+        memory_gauge_close(&gauge);
+        memory_group_deinit(&g);
+        rig_remove(root);
+        free(root);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -411,6 +466,7 @@ int main(void)
         cmocka_unit_test(oom_kill_is_detected),
         cmocka_unit_test(a_sweep_ends_what_is_left_in_a_group),
         cmocka_unit_test(cpuset_is_not_the_cpu_controller),
+        cmocka_unit_test(thrashing_needs_a_shortage_refaults_and_major_faults),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

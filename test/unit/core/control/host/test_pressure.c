@@ -129,6 +129,8 @@ static void test_only_a_stateless_filler_is_evicted(void **state)
         host.recent_bytes = cases[k].recent_bytes;
         report_disk(w, cases[k].free, cases[k].lost);
         assert_int_equal(host.discards, cases[k].is_evicted);
+        if (!cases[k].is_evicted)
+            assert_int_equal(host.rank.is_evictable, !cases[k].is_off && !cases[k].has_data);
         assert_int_equal(world_running(w, "app"), !cases[k].is_evicted);
         assert_int_equal(*cause(w, SHORTAGE_EVICTION) != '\0', cases[k].is_evicted);
         assert_non_null(strstr(cause(w, SHORTAGE_DISK), "the writable layer of app"));
@@ -208,7 +210,7 @@ static void test_kill_names_the_users_from_before_it(void **state)
     report(w, e);
     assert_string_equal(
         cause(w, SHORTAGE_MEMORY),
-        "the kernel killed a process of app; the largest users are app (3 GiB), the rest of the host (1 GiB)");
+        "a process of app was killed; the largest users are app (3 GiB), the rest of the host (1 GiB)");
     world_pass(w, 10 * KITH_MIN);
     report_disk(w, 50 * GIB, 0);
     assert_string_equal(cause(w, SHORTAGE_MEMORY), "");
