@@ -37,6 +37,8 @@ def deploy_greedy(world: World, fault: str, where: str, script: str) -> Server:
     server = world.choose_server(where)
     placement: dict[str, Any] = {"deploy": {"placement": {"constraints": [f"node.hostname == {server.name}"]}}}
     deploy_tenant(world, "greedy", f"until [ -e /tmp/begin ]; do sleep 1; done; rm /tmp/begin\n{script}", **placement)
+    if not (world.query("eviction") or {}).get("enabled"):  # an upgraded cluster has to opt in
+        world.kith("eviction on")
     return server
 
 
@@ -74,8 +76,6 @@ def leak_memory(world: World, where: str) -> None:
 def fill_layer(world: World, where: str) -> None:
     """A service without volumes fills the server's disk through its writable layer."""
     server = deploy_greedy(world, "fill-layer", where, FILL)
-    if not (world.query("eviction") or {}).get("enabled"):  # an upgraded cluster has to opt in
-        world.kith("eviction on")
     run_greedy(world, "fill-layer", where)
     server.shell(f"find {server.data} -xdev -name 'greedy.[0-9]*' -exec truncate -s 0 {{}} + || :")
     remove_greedy(world)
