@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import images  # noqa: E402
 from cluster import Failed, Skipped, eventually, expect, expect_in, finish, on, story  # noqa: E402
-from copy_lab import copy_time_ms, isolate_mounts, sh  # noqa: E402
+from copy_lab import copy_time_ms, disable_readahead, isolate_mounts, sh  # noqa: E402
 from drivers.pebble import Pebble  # noqa: E402
 from networked import NetworkedCluster, socket_in  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
@@ -114,6 +114,7 @@ def install(peer, build):
 def the_release_runs_the_stack(shop):
     """Release 0.3.0 serves the stack by HTTPS, copies its volume and backs it up."""
     shop.ca.resolve(NAME, *(peer.addr for peer in shop.peers))
+    disable_readahead(shop)
     shop.start().wait_alive(PATIENCE_S)
     expect("the versions", {peer.ask("info")["version"] for peer in shop.peers}, {"0.3.0"})
     shop.run(*shop.ca.enable_words())

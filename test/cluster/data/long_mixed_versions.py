@@ -1,17 +1,15 @@
 #!/usr/bin/python3
 """A volume with automatic failover never has two writers during an upgrade from 0.3.0, whose build is in $KITH_BUILD_0_3_0."""
-import contextlib
 import os
 import signal
 import sys
-import threading
 import time
 from pathlib import Path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "../../support/labs")]
 from cluster import Skipped, expect, finish, on, story, wait  # noqa: E402
-from copy_lab import CopyCluster, DiskHost, sh  # noqa: E402
+from copy_lab import CopyCluster, DiskHost, disable_readahead  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 
 NET = "10.87.9"
@@ -36,19 +34,8 @@ class MixedCluster(CopyCluster):
         self.db = self.bank("db")
 
     def start(self, *flags):
-        threading.Thread(target=self.disable_readahead, daemon=True).start()
+        disable_readahead(self)
         return super().start(*flags)
-
-    def disable_readahead(self):
-        """Earlier releases send a snapshot twice at once, which corrupts it with the large folios of readahead (pool_readers.h)."""
-        left = list(self.peers)
-        while left and os.path.exists(self.directory):
-            time.sleep(0.1)
-            for peer in [peer for peer in left if os.path.ismount(peer.pool)]:
-                uuid = sh("findmnt", "--noheadings", "--output=UUID", peer.pool).strip()
-                with contextlib.suppress(FileNotFoundError):  # findmnt may not know the UUID yet
-                    Path("/sys/fs/btrfs", uuid, "bdi/read_ahead_kb").write_text("0")
-                    left.remove(peer)
 
     def switch_version(self, peer, is_upgraded=True):
         peer.signal(signal.SIGTERM)

@@ -19,6 +19,7 @@ import sys
 import tarfile
 import threading
 import time
+from pathlib import Path
 from typing import Any
 
 import images
@@ -261,6 +262,22 @@ class DiskHost(Peer):
         self.kill_host()
         self.unmount()
         self.mount()
+
+
+def disable_readahead(cluster: Cluster) -> None:
+    """For each pool, once it appears. Earlier releases send a snapshot twice at once, which corrupts it with the large folios of
+    readahead (pool_readers.h)."""
+    def watch() -> None:
+        left = [os.path.join(peer.data, "data", "_pool") for peer in cluster.peers]
+        while left and os.path.exists(cluster.directory):
+            time.sleep(0.1)
+            for pool in list(filter(os.path.ismount, left)):
+                uuid = sh("findmnt", "--noheadings", "--output=UUID", pool).strip()
+                with contextlib.suppress(FileNotFoundError):  # findmnt may not know the UUID yet
+                    Path("/sys/fs/btrfs", uuid, "bdi/read_ahead_kb").write_text("0")
+                    left.remove(pool)
+
+    threading.Thread(target=watch, daemon=True).start()
 
 
 class CopyCluster(Cluster):
