@@ -40,19 +40,41 @@ static bool are_all_alive(const struct members *members)
     return true;
 }
 
+/* It includes the stopping instance. */
+static uint32_t count_healthy(const struct sim_view_stop *stop)
+{
+    uint32_t healthy = 1;
+
+    for (size_t i = 0; i < stop->others_n; i++)
+        healthy += stop->others[i].healthy;
+    return healthy;
+}
+
 /* Checks an instance that is stopped for a new version. */
 static void check_update_stop(struct site_world *w, uint32_t host, const struct sim_view_stop *stop,
                               kith_time now_us)
 {
     uint32_t before = stop->healthy_before < stop->count ? stop->healthy_before : stop->count;
-    uint32_t healthy = 1; /* includes this instance */
+    uint32_t healthy = count_healthy(stop);
 
-    for (size_t i = 0; i < stop->others_n; i++)
-        healthy += stop->others[i].healthy;
     if (healthy < before && are_all_alive(peer_members(site_peer(w->sites[host]))))
         check_violation(w->check, host, now_us,
                         "%s slot %u is ended for a new version, though %u are healthy of %u before",
                         stop->service, stop->slot, healthy, before);
+}
+
+void disturb_on_drain(struct site_world *w, uint32_t host, const struct ulid *instance,
+                      kith_time now_us)
+{
+    const struct peer *peer = site_peer(w->sites[host]);
+    struct arena mem = {0};
+    struct sim_view_stop stop;
+
+    if (sim_view_describe_stop(peer_state(peer), peer_members(peer), site_node(w->sites[host]),
+                               instance, &stop, &mem) &&
+        count_healthy(&stop) > stop.count)
+        sim_procs_mark_surplus(site_procs(w->sites[host]), instance, now_us);
+    arena_deinit(&mem);
 }
 
 void disturb_check(struct site_world *w, uint32_t host, const struct effect_signal *signal,
@@ -61,7 +83,6 @@ void disturb_check(struct site_world *w, uint32_t host, const struct effect_sign
     const struct peer *peer = site_peer(w->sites[host]);
     struct arena mem = {0};
     struct sim_view_stop stop;
-    uint32_t healthy = 1; /* includes this instance */
     bool replaced = false;
 
     if (signal->signal == HANGUP ||
@@ -83,11 +104,14 @@ void disturb_check(struct site_world *w, uint32_t host, const struct effect_sign
         arena_deinit(&mem);
         return;
     }
-    for (size_t i = 0; i < stop.others_n; i++) {
-        healthy += stop.others[i].healthy;
+    uint32_t healthy = count_healthy(&stop);
+    bool is_surplus =
+        healthy > stop.count || sim_procs_was_surplus(site_procs(w->sites[host]), &signal->instance,
+                                                      now_us - DISTURB_GRACE);
+
+    for (size_t i = 0; i < stop.others_n; i++)
         replaced = replaced || is_successor(w, host, &stop, &stop.others[i], now_us);
-    }
-    if (!replaced || healthy <= stop.count)
+    if (!replaced || !is_surplus)
         check_violation(w->check, host, now_us,
                         "%s slot %u is ended though it was well: %u healthy of %u%s", stop.service,
                         stop.slot, healthy, stop.count,

@@ -19,6 +19,7 @@ struct proc {
     kith_time exit_us;  /* the real exit time, regardless of when the daemon learns of it */
     kith_time lease_us; /* lease expiry; 0 if it needs no lease */
     kith_time grace_us;
+    kith_time surplus_us; /* see sim_procs_mark_surplus(); 0 if never */
     bool lease_expired;
     char *slot_name;            /* SERVICE/SLOT */
     struct ulid data, retained; /* reported in EVENT_STARTED */
@@ -315,6 +316,19 @@ bool sim_procs_was_healthy(struct sim_procs *p, const struct ulid *instance, kit
             return true; /* an instance may have several records */
     }
     return false;
+}
+
+void sim_procs_mark_surplus(struct sim_procs *p, const struct ulid *instance, kith_time now_us)
+{
+    struct proc *proc = find_proc(p, instance);
+    if (proc)
+        proc->surplus_us = now_us;
+}
+
+bool sim_procs_was_surplus(struct sim_procs *p, const struct ulid *instance, kith_time from_us)
+{
+    const struct proc *proc = find_proc(p, instance);
+    return proc && proc->surplus_us && proc->surplus_us >= from_us;
 }
 
 bool sim_procs_is_listening(struct sim_procs *p, uint16_t port, kith_time now_us)

@@ -40,6 +40,9 @@ bool sim_procs_is_healthy(struct sim_procs *p, const struct ulid *instance, kith
 /* Returns whether the process was still healthy at `from_us` or later, even if it has exited since. */
 bool sim_procs_was_healthy(struct sim_procs *p, const struct ulid *instance, kith_time from_us,
                            kith_time now_us);
+/* For disturb.h: records that the service has enough healthy instances without this one. */
+void sim_procs_mark_surplus(struct sim_procs *p, const struct ulid *instance, kith_time now_us);
+bool sim_procs_was_surplus(struct sim_procs *p, const struct ulid *instance, kith_time from_us);
 bool sim_procs_is_listening(struct sim_procs *p, uint16_t port, kith_time now_us);
 void sim_procs_clean(struct sim_procs *p, const struct ulid *instance);
 

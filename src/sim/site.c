@@ -500,6 +500,8 @@ static bool exit_daemon(struct site *s, bool restart, kith_time now_us)
 
 static void execute_check(struct site *s, const struct effect_check *e, kith_time now_us)
 {
+    if (e->requests.ports_n)
+        disturb_on_drain(s->w, s->index, &e->instance, now_us);
     if (ulid_is_zero(&e->instance))
         probe_port(s->w, s->index, e, s->generation, now_us);
     else
