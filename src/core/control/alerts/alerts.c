@@ -12,6 +12,7 @@
 #define EVENT_MAX_AGE_MS 60000 /* an older change was only replicated late, and gets no event */
 /* Longer than that, so that a new cause does not repeat the event. */
 #define CAUSE_INTERVAL_MS 65000
+#define UNCONFIRMED_TIME  (10 * KITH_SEC) /* three times what a new verdict takes */
 
 void alerts_deinit(struct alerts *a)
 {
@@ -74,14 +75,34 @@ static bool is_evaluated_here(const struct eval_pass *pass, const struct alert *
 
 /* ---- existing alerts ---- */
 
-/* A host that returns often evaluates the alert about its own absence, and needs no grace to know that it is back. */
-static bool is_own_absence(const struct eval_pass *pass, const struct alert *alert,
-                           struct arena *mem)
+static bool is_absence_of(const struct eval_pass *pass, const struct alert *alert,
+                          const struct ulid *node, struct arena *mem)
 {
-    struct bytes name = node_name(&pass->context->catalog, &pass->context->self);
+    struct bytes name = node_name(&pass->context->catalog, node);
 
     return bytes_equal_str(alert->row.series,
                            arena_printf(mem, "member/" BYTES_FMT "/gone", BYTES_ARG(name)));
+}
+
+/* A host that has reached nobody withdraws all its verdicts when any other host returns (failure_quorum.h). Those that
+ * are still down count as alive until they are found dead again. */
+static bool is_unconfirmed_return(const struct eval_pass *pass, const struct alert *alert,
+                                  struct arena *mem)
+{
+    const struct members *members = pass->context->catalog.members;
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (m->state != MEMBER_STATE_ALIVE || pass->turn->wall_us < m->changed_wall_us ||
+            pass->turn->wall_us >= m->changed_wall_us + UNCONFIRMED_TIME)
+            continue;
+        const struct row *verdict =
+            state_get(pass->turn->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
+
+        if (verdict && verdict->version.major >= m->incarnation &&
+            is_absence_of(pass, alert, &m->id, mem))
+            return true;
+    }
+    return false;
 }
 
 /* Returns whether an alert whose condition is false here is resolved. After a takeover, that normally takes
@@ -93,8 +114,10 @@ static bool is_resolved(const struct eval_pass *pass, const struct alert *alert)
     struct arena mem = {0};
     bool was_sent = state_get(pass->turn->state, TABLE_ID_ALERT,
                               alert_key(ALERT_PREFIX_NOTIFIED, alert->id, &mem));
-    bool is_refuted = is_own_absence(pass, alert, &mem);
+    /* A host that returns often evaluates the alert about its own absence, and needs no grace to know it is back. */
+    bool is_refuted = is_absence_of(pass, alert, &pass->context->self, &mem);
     bool is_member_alert = bytes_starts(series, bytes_str("member/"));
+    bool is_unconfirmed = is_member_alert && is_unconfirmed_return(pass, alert, &mem);
     bool is_workload_alert =
         bytes_starts(series, bytes_str("service/")) || bytes_starts(series, bytes_str("volume/"));
 
@@ -104,8 +127,8 @@ static bool is_resolved(const struct eval_pass *pass, const struct alert *alert)
     if (alert->row.flapping && evaluator_false_for_us(&pass->alerts->evaluator, alert->id,
                                                       pass->turn->now_us) < ALERTS_FLAP_TIME)
         return false;
-    if (is_refuted)
-        return true;
+    if (is_refuted || is_unconfirmed)
+        return is_refuted;
     if ((is_member_alert || (is_workload_alert && !was_sent)) &&
         pass->turn->now_us - pass->alerts->running_since_us >= EVALUATOR_GRACE)
         return true;

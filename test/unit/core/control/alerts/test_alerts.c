@@ -172,6 +172,40 @@ static void host_gone_ends_soon_after_any_host_returns(void **state)
     }
 }
 
+static void withdraw_verdict(struct world *w, unsigned about, unsigned by)
+{
+    struct node *n = &w->nodes[by];
+    struct turn t = world_begin(n);
+    struct buf value = {0};
+
+    verdict_row_encode(&value, &(struct verdict_row){.withdrawn = true});
+    assert_int_equal(state_put(n->state, TABLE_ID_VERDICT, ulid_bytes(&w->nodes[about].id),
+                               buf_bytes(&value), w->nodes[about].incarnation, 0),
+                     0);
+    buf_deinit(&value);
+    world_finish(n, &t);
+}
+
+/* A host that has reached nobody withdraws all its verdicts when any other host returns. */
+static void host_gone_outlasts_a_withdrawn_verdict_until_that_is_confirmed(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    put_rules(w, NULL, 0);
+    world_power_off(w, 1); /* not the coordinator */
+    until(w, said(w, "alert host-gone b@"), 3 * KITH_MIN);
+    withdraw_verdict(w, 1, 0);
+    pass(w, ALERTS_INTERVAL + KITH_SEC);
+    world_dead(w, 1, 0);
+    pass(w, 30 * KITH_SEC);
+    assert_int_equal(count(w, 0), 1);
+    assert_int_equal(said(w, "message"), 1);
+    withdraw_verdict(w, 1, 0);
+    until(w, said(w, "over host-gone b@"), 40 * KITH_SEC);
+    world_free(w);
+}
+
 /* Their senders are different hosts, which record their deliveries in one row at the same moment. */
 static void test_each_of_several_receivers_is_notified_once(void **state)
 {
@@ -1281,6 +1315,7 @@ int main(void)
         cmocka_unit_test(heartbeats_come_from_one_host_of_a_majority),
         cmocka_unit_test(a_lasting_token_that_expires_soon_is_an_alert),
         cmocka_unit_test(the_tokens_that_expire_first_are_named_and_the_others_counted),
+        cmocka_unit_test(host_gone_outlasts_a_withdrawn_verdict_until_that_is_confirmed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
