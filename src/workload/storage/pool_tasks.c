@@ -275,6 +275,7 @@ static bool drop_set(struct pool_set *s)
         if (rmdir(pool_set_path(s, "snap")) != 0 && errno != ENOENT)
             return backup_job_fail(s->job, "cannot delete the snapshots in %s: %s", s->directory,
                                    strerror(errno));
+        (void)rmdir(pool_set_path(s, "saved")); /* a power loss can bring it back empty */
         (void)unlink(pool_set_path(s, POOL_NO_PARENT));
         (void)unlink(pool_set_path(s, POOL_SENT));
         (void)unlink(pool_set_path(s, POOL_SENT ".new"));

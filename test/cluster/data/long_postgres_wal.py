@@ -146,6 +146,23 @@ def a_removed_snapshot_does_not_return_after_a_power_loss(shop):
     expect_not_in("the pool", snapshot, home.shell(f"find {home.data}/data/_pool -maxdepth 3"))
 
 
+def the_pool_is_deleted_although_a_power_loss_has_followed_the_last_snapshot(shop):
+    """The power loss brings back the empty directory of the snapshots."""
+    def remove_stack():
+        shop.hosts.kith("down", "shop", "--volumes")
+        for server in shop.servers:
+            wait(f"no pool on {server.name}", lambda server=server: not server.shell(f"ls {server.data}/data/_pool 2>/dev/null || true"),
+                 60, 0.5)
+
+    shop.deploy({"snapshots": 1})
+    remove_stack()  # and with it the snapshots of earlier steps
+    shop.deploy({"snapshots": 1})
+    shop.hosts.kith("volume", "snapshot", VOLUME, "--remove", take_snapshot(shop))
+    shop.reboot(shop.named(shop.volume()["host"]))
+    shop.hosts.await_voters()
+    remove_stack()
+
+
 @contextlib.contextmanager
 def released_daemon(shop, server):
     """Reboots the server into release 0.4.0, and then back."""
@@ -197,7 +214,7 @@ def main():
                          a_revert_retains_the_wal_that_a_power_loss_has_left_outside,
                          the_wal_leaves_the_pool_with_its_volume_after_a_power_loss,
                          a_removed_snapshot_does_not_return_after_a_power_loss, an_older_daemon_starts_nothing_without_the_wal,
-                         the_key_is_refused_beside_an_older_host)
+                         the_key_is_refused_beside_an_older_host, the_pool_is_deleted_although_a_power_loss_has_followed_the_last_snapshot)
 
 
 if __name__ == "__main__":
