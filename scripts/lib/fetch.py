@@ -1,7 +1,10 @@
 """Programs from Debian's packages, unpacked but not installed, since they would enable a system service; from npm; from conda-forge."""
+import contextlib
 import fcntl
 import glob
+import hashlib
 import os
+import pathlib
 import platform
 import shutil
 import subprocess
@@ -11,6 +14,7 @@ from cluster import FIRST_NETWORK, ROOT, Failed, Skipped
 DEBIAN_13 = platform.freedesktop_os_release().get("VERSION_CODENAME") == "trixie"  # as in test/support/labs/debian13.py
 POSTGRES_VERSION = 17 if DEBIAN_13 else 15
 MOVED_IN_DEBIAN_13 = {"usr/bin/promtool": ["promtool"], "usr/sbin/dockerd": ["docker.io", "docker-cli", "containerd", "tini"]}
+NODE_VERSION = 26
 STRICT = False  # for benchmarks, which no continuous integration runs on a fresh machine
 _requested = set()
 
@@ -66,7 +70,7 @@ def for_services(program, folder):
     return shutil.copy(os.path.realpath(program), os.path.join(folder, os.path.basename(program)))
 
 
-def from_conda(package, version, program=None):
+def from_conda(package, version, program=None, with_libraries=False):
     """The path of a program that Debian has not, below build/conda, where conda-forge's package is put once; Skipped without micromamba."""
     check_network(package)
     folder = os.path.join(ROOT, "build", "conda", package)
@@ -75,24 +79,39 @@ def from_conda(package, version, program=None):
         return path
     if not shutil.which("micromamba"):
         raise Skipped("no micromamba, which %s would come by" % package)
-    done = subprocess.run(["micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge", "--no-deps", "%s=%s" % (package, version)],
-                          capture_output=True, text=True, check=False, timeout=300)
+    done = subprocess.run(["micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge", "%s=%s" % (package, version),
+                           *([] if with_libraries else ["--no-deps"])], capture_output=True, text=True, check=False, timeout=300)
     if not os.path.exists(path):
         raise Skipped("no %s here: %s" % (package, (done.stderr or done.stdout).strip()[-200:]))
     return path
 
 
+def require_node():
+    """Debian's Node.js is too old for current packages. Where it is the default, conda-forge's goes first on the path."""
+    version = subprocess.run(["node", "--version"], capture_output=True, text=True, check=True).stdout
+    if int(version.lstrip("v").partition(".")[0]) >= NODE_VERSION:
+        return
+    program = from_conda("nodejs", NODE_VERSION, "node", with_libraries=True)
+    directory = os.path.join(ROOT, "build", "conda", "node-only")  # without its npm, which lacks this machine's settings
+    os.makedirs(directory, exist_ok=True)
+    with contextlib.suppress(FileExistsError):
+        os.symlink(program, os.path.join(directory, "node"))
+    os.environ["PATH"] = directory + os.pathsep + os.environ["PATH"]
+
+
 def from_npm(name, *packages):
-    """The folder build/NAME with npm's packages, which are put there once; Skipped without npm."""
+    """The directory build/NAME with npm's packages, which are installed again when the list changes; Skipped without npm."""
     check_network(name)
     folder = os.path.join(ROOT, "build", name)
     if not shutil.which("npm") or not shutil.which("node"):
         raise Skipped("no node and npm: Debian has them in the packages nodejs and npm")
-    names = [package[0] + package[1:].partition("@")[0] for package in packages]  # without versions
-    if not all(os.path.exists(os.path.join(folder, "node_modules", name)) for name in names):
+    require_node()
+    stamp = os.path.join(folder, "installed-" + hashlib.sha256(" ".join(packages).encode()).hexdigest()[:16])
+    if not os.path.exists(stamp):
         os.makedirs(folder, exist_ok=True)
         done = subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", *packages], cwd=folder,
                               capture_output=True, text=True, check=False, timeout=300)
         if done.returncode:
             raise Skipped("npm has them not here: " + done.stderr[-200:])
+        pathlib.Path(stamp).touch()
     return folder

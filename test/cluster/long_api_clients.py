@@ -34,7 +34,7 @@ endpoint.checks?.[0].ttl_ms;
 def node_modules():
     with open(os.path.join(ROOT, EXAMPLES, "package.json"), encoding="utf-8") as file:
         package = json.load(file)
-    wanted = {**package["dependencies"], **package["devDependencies"], "@redocly/cli": "1"}
+    wanted = {**package["dependencies"], **package["devDependencies"], "@redocly/cli": "2"}
     return os.path.join(from_npm("npm-api", *map("@".join, wanted.items())), "node_modules")
 
 
@@ -73,7 +73,7 @@ def the_guide_works(cluster):
 
 def the_examples_report_errors(cluster):
     """With an invalid token, both examples fail and print the error's code."""
-    for program in ("node %s/deploy.js", "%s/deploy.py"):
+    for program in ("node %s/deploy.ts", "%s/deploy.py"):
         done = shell(cluster, "KITH_TOKEN=wrong " + program % EXAMPLES, check=False)
         expect(program % EXAMPLES, (done.returncode, "not_allowed: " in done.stderr), (1, True))
 

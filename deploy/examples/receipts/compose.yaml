@@ -1,6 +1,6 @@
 services:
   web:
-    image: node:22-slim
+    image: node:26-slim
     command: [node, /app/web.js]
     init: true
     restart: unless-stopped

@@ -16,8 +16,8 @@ from hosts import Namespaces  # noqa: E402
 from proxied import ProxiedCluster, request  # noqa: E402
 from scrape import check_with_promtool, metrics_text, samples, series  # noqa: E402
 
-PACKAGES = ["@opentelemetry/" + name for name in ("api@1.9.0", "resources@2.1.0", "sdk-trace-node@2.1.0", "instrumentation-http@0.205.0",
-                                                  "exporter-trace-otlp-proto@0.205.0")]
+PACKAGES = ["@opentelemetry/" + name for name in ("api@1.10.0", "context-async-hooks@3.2.0", "core@3.2.0", "resources@3.2.0",
+                                                  "sdk-trace@3.2.0", "instrumentation-http@0.303.0", "exporter-trace-otlp-proto@0.303.0")]
 SERVER, CLIENT = 2, 3
 PARENT = "00f067aa0ba902b7"
 SERVICE = """---

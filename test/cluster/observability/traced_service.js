@@ -1,15 +1,20 @@
 // A web service that OpenTelemetry instruments, for long_traces.py: node traced_service.js ADDRESS PORT
 // It calls $NEXT if that is set. The exporter is configured by the standard OTEL_ variables.
 'use strict';
+const {context, propagation, trace} = require('@opentelemetry/api');
+const {AsyncLocalStorageContextManager} = require('@opentelemetry/context-async-hooks');
+const {W3CTraceContextPropagator} = require('@opentelemetry/core');
 const {OTLPTraceExporter} = require('@opentelemetry/exporter-trace-otlp-proto');
 const {HttpInstrumentation} = require('@opentelemetry/instrumentation-http');
 const {detectResources, envDetector} = require('@opentelemetry/resources');
-const {NodeTracerProvider, SimpleSpanProcessor} = require('@opentelemetry/sdk-trace-node');
+const {SimpleSpanProcessor, TracerProvider} = require('@opentelemetry/sdk-trace');
 
-new NodeTracerProvider({
+context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+trace.setGlobalTracerProvider(new TracerProvider({
   resource: detectResources({detectors: [envDetector]}),
-  spanProcessors: [new SimpleSpanProcessor(new OTLPTraceExporter())],
-}).register();
+  spanProcessors: [new SimpleSpanProcessor({exporter: new OTLPTraceExporter()})],
+}));
 new HttpInstrumentation().enable();
 
 const http = require('http');  // after the instrumentation, which patches it

@@ -142,7 +142,7 @@ def the_secret_stays_sealed(cluster, _):
 
 
 def main():
-    modules = os.path.join(from_npm("npm-oidc", "oidc-provider@8"), "node_modules")
+    modules = os.path.join(from_npm("npm-oidc", "oidc-provider@9"), "node_modules")
     with Browser() as b, Cluster(2, net=NET) as cluster:
         os.symlink(modules, os.path.join(cluster.folder, "node_modules"))
         shutil.copy(os.path.join(os.path.dirname(os.path.abspath(__file__)), "oidc_issuer.mjs"), cluster.folder)

@@ -18,7 +18,7 @@ SERVER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "otlp_receiver
 
 
 def definitions() -> str:
-    directory = from_npm("otlp", PACKAGE + "@0.205.0", "protobufjs")
+    directory = from_npm("otlp", PACKAGE + "@0.205.0", "protobufjs")  # the latest release has no definitions
     return os.path.join(directory, "node_modules", PACKAGE, "build/src/generated/root.js")
 
 
