@@ -7,7 +7,7 @@ project(
     license: 'MIT',
     meson_version: '>= 1.0.0',
     default_options: [
-        'c_std=c17',
+        'c_std=c2x',                # C23, by the name that Debian 12's meson knows
         'buildtype=debugoptimized', # -O2 -g
         'b_ndebug=false',           # asserts stay in every build
         'warning_level=2',          # -Wall -Wextra
@@ -17,6 +17,11 @@ project(
 
 cc = meson.get_compiler('c')
 fs = import('fs')
+
+oldest_compilers = {'gcc': '16', 'clang': '22'}
+if get_option('programs') and cc.version().version_compare('<' + oldest_compilers.get(cc.get_id(), '0'))
+    error('Kith needs GCC 16 or clang 22, and this is @0@ @1@: set CC, or use scripts/build'.format(cc.get_id(), cc.version()))
+endif
 
 add_project_arguments(
     cc.get_supported_arguments(
@@ -28,6 +33,7 @@ add_project_arguments(
         '-Wformat=2',
         '-fno-common',
         '-fno-omit-frame-pointer',
+        '-fzero-init-padding-bits=all', # since GCC 15, `{0}` would otherwise clear only the first member of a union
     ),
     language: 'c',
 )

@@ -502,7 +502,7 @@ def struct_c(struct):
     fields = "".join(field_c(struct, f) for f in struct.fields)
     table = f"static const struct wire_field {n}_fields[] = {{\n{fields}}};\n" if fields else ""
     checks = "".join(
-        f"_Static_assert(sizeof({f.c_type()}) == 4, \"enums are 32 bits\");\n"
+        f"static_assert(sizeof({f.c_type()}) == 4, \"enums are 32 bits\");\n"
         for f in struct.fields if f.type == "enum"
     )
     return f"""{table}{checks}const struct wire_struct {n}_struct = {{

@@ -21,6 +21,17 @@ help() {
     sed -n '2,/^[^#]/{/^#/!d;s/^# \{0,1\}//;p;}' "$0"
 }
 
+# use_clang: the builds that follow use Debian's clang, which is installed if it is missing.
+use_clang() {
+    "$root/scripts/setup" clang
+    export CC='ccache clang-22'
+}
+
+# Kith is C23. Debian 12's GCC is too old for that, so its clang builds Kith unless cc is GCC 16 or later.
+choose_compiler() {
+    [ -n "${CC-}" ] || [ "$(printf '__GNUC__\n' | cc -E -P - 2>/dev/null)" -ge 16 ] 2>/dev/null || use_clang
+}
+
 # configure DIR MESON-OPTION...: makes the build folder, or makes it again when files came or went (meson looks at
 # the files that it has seen, and passes over folders that did not exist then). Says nothing when all is well.
 configure() {
@@ -28,6 +39,13 @@ configure() {
     shift
     configure_list=$configure_dir/.kith-files
     mkdir -p "$configure_dir"
+    choose_compiler
+    # meson keeps the compiler and the language standard of its first run.
+    configure_compiler=$(${CC:-cc} --version | head -n 1)
+    if [ "$(cat "$configure_dir/.kith-compiler" 2>/dev/null)" != "$configure_compiler" ]; then
+        rm -rf "$configure_dir/build.ninja" "$configure_dir/meson-private"
+        printf '%s\n' "$configure_compiler" >"$configure_dir/.kith-compiler"
+    fi
     (cd "$root" && find meson.build meson_options.txt src test proto \( -name '*.[ch]' -o -name 'meson*' -o -name '*.toml' \) 2>/dev/null |
         LC_ALL=C sort; printf '%s\n' "$@") >"$configure_list.new"
     if [ ! -f "$configure_dir/build.ninja" ]; then
@@ -39,7 +57,11 @@ configure() {
 }
 
 # build_release COMMIT DIRECTORY: the programs of a release, in DIRECTORY/build.
-build_release() {
+build_release() (
+    # Releases up to 0.4.0 were built by Debian's GCC, and rely on how it initializes unions.
+    if git -C "$root" grep -q c_std=c17 "$1" -- meson.build; then
+        export CC='ccache /usr/bin/gcc'
+    fi
     if [ ! -e "$2" ]; then
         git -C "$root" worktree add -q -f --detach "$2" "$1"
     fi
@@ -52,7 +74,7 @@ build_release() {
     else
         "$2/scripts/build" kithd kith kith-run
     fi
-}
+)
 
 # The first release, which benchmarks compare with, in build/released/build.
 build_released() {

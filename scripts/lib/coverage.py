@@ -46,10 +46,10 @@ def measure(build: Path) -> Lines:
                 for path in target["filename"] if Path(path).exists()]
     merged = build / "merged.profdata"
     # A process that is killed as it starts leaves an incomplete file.
-    output_of("llvm-profdata", "merge", "--sparse", "--failure-mode=all", "-o", merged, build / PROFILES)
+    output_of("llvm-profdata-22", "merge", "--sparse", "--failure-mode=all", "-o", merged, build / PROFILES)
     shutil.rmtree(build / PROFILES)  # they take gigabytes
     objects = [word for program in programs for word in ("--object", program)]
-    return parse_lcov(output_of("llvm-cov", "export", "--format=lcov", "--skip-functions", f"--instr-profile={merged}", *objects[1:]),
+    return parse_lcov(output_of("llvm-cov-22", "export", "--format=lcov", "--skip-functions", f"--instr-profile={merged}", *objects[1:]),
                       layers.ROOT)
 
 

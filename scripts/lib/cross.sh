@@ -4,7 +4,7 @@
 # make_sysroot DIR ARCH: Debian 12's libraries and headers. DIR/DEBIAN says which package has each symbol, for dpkg-shlibdeps.
 make_sysroot() {
     # shellcheck disable=SC2154 # common.sh sets it
-    wanted=$(sed -n '/^\[build\]/,/^$/{/-dev$/p;}' "$root/scripts/packages.txt" | paste -sd,)
+    wanted=$(sed -n '/^\[build\]/,/^$/{/-dev$/p;}' "$root/scripts/packages.txt" | paste -sd,),libgcc-12-dev
     [ "$(cat "$1/wanted" 2>/dev/null)" != "$wanted" ] || return 0
     rm -rf "$1"
     "$root/scripts/lib/download-debs" "$1/debs" bookworm "$2" /dev/null "$wanted" || die "cannot download the libraries for $2"
@@ -25,7 +25,7 @@ make_sysroot() {
 cross_file() {
     cat <<TEXT
 [binaries]
-c = ['ccache', '$2-gcc', '--sysroot=$1']
+c = ['ccache', 'clang-22', '--target=$2', '--sysroot=$1']
 ar = '$2-ar'
 strip = '$2-strip'
 pkgconfig = 'pkg-config'

@@ -32,8 +32,8 @@ FORBIDDEN = {"core/peer": {"lib/os", "daemon/store", "formats/spec", "formats/vi
 # All parts of a folder together: for those that speak of several.
 TOGETHER = {"core/control/control_internal.h": {"commands", "operations", "requests", "access"}}
 
-ISO_C = {"assert", "ctype", "errno", "inttypes", "limits", "stdalign", "stdarg", "stdbool", "stddef", "stdint",
-         "stdio", "stdlib", "stdnoreturn", "string"}
+ISO_C = {"assert", "ctype", "errno", "inttypes", "limits", "stdarg", "stdbool", "stdckdint", "stddef", "stdint",
+         "stdio", "stdlib", "string"}
 # What layers that touch the world may take from libc beyond that (with sys/, linux/, net/, netinet/, arpa/).
 POSIX = {"dirent", "dlfcn", "endian", "fcntl", "fnmatch", "fts", "ftw", "getopt", "glob", "grp", "ifaddrs", "libgen", "locale", "mntent",
          "malloc", "math", "netdb",

@@ -19,7 +19,7 @@ import layers
 
 PATHS, DEEP_PATHS = 5000, 30000  # how many steps of one function the analyzer looks at
 RECENT = 50  # commits: more than land at once
-TIDY = ["clang-tidy-14", "--quiet", "--extra-arg=-Wno-unknown-warning-option"]
+TIDY = ["clang-tidy-22", "--quiet", "--extra-arg=-Wno-unknown-warning-option"]
 CPPCHECK = ["cppcheck", "--quiet", "--enable=warning,performance,portability", "--inline-suppr", "--std=c17",
             "--error-exitcode=1", "--template={file}:{line}: {message} [{id}]", "-I", "src", "-I", "include",
             "--library=posix",

@@ -10,7 +10,7 @@
 static bool started_as_pid1;
 
 /* Exits with the daemon's status, which stops the container, or re-executes kithd for PID1_RESTART. */
-static _Noreturn void exit_or_restart(int status, const sigset_t *signals, char **argv)
+[[noreturn]] static void exit_or_restart(int status, const sigset_t *signals, char **argv)
 {
     if (WIFSIGNALED(status))
         exit(128 + WTERMSIG(status));

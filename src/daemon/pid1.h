@@ -5,7 +5,6 @@
  * container does. So kithd forks: process 1 reaps and forwards signals, and its child is the daemon, which waits only
  * for its own children.
  */
-#include <stdbool.h>
 
 #define PID1_RESTART 255 /* the daemon's exit status that requests a restart */
 

@@ -12,7 +12,6 @@
  */
 #include "lib/base/time.h"
 #include <bsd/sys/queue.h>
-#include <stdbool.h>
 #include <zmq.h>
 
 struct pollset;

@@ -4,7 +4,6 @@
  * Tells a crash of the previous daemon from its orderly exit, and from a power loss. DATA/running has the kernel's boot
  * id for as long as a daemon runs. Errors are ignored: the worst result is a crash that is not reported.
  */
-#include <stdbool.h>
 
 /* Returns whether the previous daemon has ended without run_marker_remove() since the host booted. */
 bool run_marker_create(const char *data);

@@ -3,7 +3,6 @@
 /* The daemon's interface to systemd. */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* ---- notifications ---- */

@@ -3,7 +3,6 @@
 #include "lib/base/mem.h"
 #include "sim/sim_leases.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

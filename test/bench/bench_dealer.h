@@ -5,7 +5,6 @@
  * registration at a time. It implements a store of bench_stores.h, and is not thread-safe. The program exits with
  * status 1 on a failure or when the daemon exits.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 void *dealer_open(const char *path, bool to_write);

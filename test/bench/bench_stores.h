@@ -5,7 +5,6 @@
  * by service name. Each thread must open its own handle. A failure prints a message and exits, because the results
  * would be meaningless.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 struct store_kind {

@@ -34,7 +34,7 @@ static struct {
     unsigned names_n;
 } record = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-#define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
+#define REAL(name) ((typeof(&name))dlsym(RTLD_NEXT, #name))
 
 static void put(const void *data, size_t len)
 {

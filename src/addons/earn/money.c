@@ -1,5 +1,7 @@
 #include "addons/earn/money.h"
 
+#include <stdckdint.h>
+
 #define DIGITS_MAX   400 /* Longest accepted input. */
 #define EXPONENT_MAX 1000
 
@@ -102,7 +104,7 @@ bool money_to_worth(worth *ret, money m, unsigned scale, money rate)
     unsigned fine = scale < RATE_SCALE ? scale : RATE_SCALE;
     money product;
 
-    if (rate <= 0 || __builtin_mul_overflow(money_rescale(m, scale, fine), rate, &product))
+    if (rate <= 0 || ckd_mul(&product, money_rescale(m, scale, fine), rate))
         return false;
     money limit = money_rescale(WORTH_MAX, WORTH_SCALE, fine + RATE_SCALE);
 

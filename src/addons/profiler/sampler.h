@@ -13,7 +13,6 @@
 #include "lib/base/time.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define SAMPLER_SCAN_US     (53 * KITH_MS)

@@ -4,7 +4,6 @@
  * A thread's registers and the top of its stack at one moment, which is all that unwinding needs. This is the only
  * module with code for specific CPU architectures, x86-64 and AArch64. On others a snapshot has only the pc.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -281,7 +281,7 @@ static bool has_drained(const struct server *s)
 }
 
 /* Exits without the handlers of atexit(), for which the sandbox is too narrow. */
-_Noreturn void dns_server_run(void)
+[[noreturn]] void dns_server_run(void)
 {
     static struct server s = {.exit_us = KITH_NEVER};
 

@@ -17,6 +17,6 @@
 #define DNS_SERVER_DRAIN_US (FORWARD_TRIES * FORWARD_TRY_US + 500 * KITH_MS)
 
 /* Expects the descriptors of dns_channel.h and dns_lock.h. Exits with 0, or with 1 if it cannot start. */
-_Noreturn void dns_server_run(void);
+[[noreturn]] void dns_server_run(void);
 
 #endif

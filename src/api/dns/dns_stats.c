@@ -15,7 +15,7 @@ struct dns_stats_page {
     uint64_t words[PAGE_BYTES / sizeof(uint64_t)];
 };
 
-_Static_assert(sizeof(struct dns_stats) <= PAGE_BYTES, "the counters fit into the page");
+static_assert(sizeof(struct dns_stats) <= PAGE_BYTES, "the counters fit into the page");
 
 int dns_stats_create_file(void)
 {

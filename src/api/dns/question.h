@@ -8,7 +8,6 @@
  * itself, and is rejected. Of the records after the question (TSIG, cookies) only OPT is read. The others are skipped
  * without following their names, so the cost of a message is linear in its length.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
  */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #define RATE_BUCKETS        8192 /* 24 B each */

@@ -16,7 +16,6 @@
 #include "lib/base/tree.h"
 
 #include <bsd/sys/queue.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #define CALLERS_IDLE_US (30 * KITH_SEC)

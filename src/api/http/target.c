@@ -3,6 +3,7 @@
 #include "core/wire/text.h"
 #include "lib/base/ascii.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 /* ---- escapes ---- */
@@ -285,7 +286,7 @@ static int read_part(struct bytes *text, kith_time *ret)
     *text = bytes_of(text->data + at, text->len - at);
     const struct unit *unit = find_unit(*text);
 
-    if (!has_digits || !unit || __builtin_mul_overflow(whole, unit->nanos, ret))
+    if (!has_digits || !unit || ckd_mul(ret, whole, unit->nanos))
         return TARGET_BAD;
     *ret += fraction * (unit->nanos / scale);
     *text = bytes_of(text->data + strlen(unit->name), text->len - strlen(unit->name));

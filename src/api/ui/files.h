@@ -1,7 +1,6 @@
 #ifndef KITH_WEB_FILES_H
 #define KITH_WEB_FILES_H
 /* The dashboard's pages as they are served, made from src/api/ui/pages by scripts/pages.py. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -102,7 +102,7 @@ static void redirect_to_ui(struct exchange *x)
 
 /* ---- signing in ---- */
 
-static _Thread_local struct tickets tickets; /* each server has one thread */
+static thread_local struct tickets tickets; /* each server has one thread */
 
 /* `key` is empty except in the response to signing in. */
 static void write_session(struct exchange *x, struct bytes key)

@@ -3,7 +3,6 @@
 /* The progress of a transfer on standard error: a bar on a terminal, and otherwise a line every few seconds. */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct progress {

@@ -1,7 +1,6 @@
 #ifndef KITH_DOCKER_LISTENERS_H
 #define KITH_DOCKER_LISTENERS_H
 /* Tells whether a container of this machine listens on a TCP port. Unlike a connection, that disturbs no server. */
-#include <stdbool.h>
 #include <stdint.h>
 
 /* `pid` is any process of the container. False also if it has exited. */

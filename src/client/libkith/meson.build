@@ -26,6 +26,7 @@ libkith = both_libraries(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
+    override_options: ['c_std=c17'], # applications build it as a subproject, with their own compilers
     gnu_symbol_visibility: 'hidden',
     link_args: '-Wl,--version-script=' + libkith_map,
     link_depends: libkith_map,

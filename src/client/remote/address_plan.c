@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-_Static_assert(CONTEXTS_HOSTS_MAX <= PORT_CHECK_HOSTS_MAX, "all hosts take part in the port check");
+static_assert(CONTEXTS_HOSTS_MAX <= PORT_CHECK_HOSTS_MAX, "all hosts take part in the port check");
 
 struct search {
     struct provision_host *host;

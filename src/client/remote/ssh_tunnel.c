@@ -91,7 +91,7 @@ static int listen_abstract(struct ssh_tunnel *t)
     return fd;
 }
 
-_Noreturn static void run_relay_child(int listener, int ssh, pid_t parent)
+[[noreturn]] static void run_relay_child(int listener, int ssh, pid_t parent)
 {
     sigset_t all;
 

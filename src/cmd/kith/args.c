@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* NOLINTBEGIN(clang-diagnostic-missing-field-initializers): few flags have a command */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* few flags have a command */
 const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_ADDR] =
         {"addr", 'a', FLAG_TEXT, "ADDR",
@@ -308,7 +309,7 @@ const struct flag args_flags[FLAG_COUNT] = {
         {"allow-downtime", 0, FLAG_SWITCH, NULL,
          "accept that the services which cannot leave a host are down meanwhile", "reboot"},
 };
-/* NOLINTEND(clang-diagnostic-missing-field-initializers) */
+#pragma GCC diagnostic pop
 
 /* The allowed values of each FLAG_CHOICE. */
 #define CHOICES_MAX 2

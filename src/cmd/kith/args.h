@@ -180,7 +180,7 @@ enum flag_id {
 };
 
 __extension__ typedef unsigned __int128 flag_set;
-_Static_assert(FLAG_DEPLOY_ONLY - FLAG_SETUP_END < 126, "each flag needs a bit of a flag_set");
+static_assert(FLAG_DEPLOY_ONLY - FLAG_SETUP_END < 126, "each flag needs a bit of a flag_set");
 
 /* The global flags share one bit, because a set has all of them or none. So do those of setup, and those of deploy. */
 #define FLAG_BIT(id)                                                                               \

@@ -1,7 +1,6 @@
 #ifndef KITH_CMD_KITH_TERMINAL_H
 #define KITH_CMD_KITH_TERMINAL_H
 /* Whether standard output is a terminal, and its size. */
-#include <stdbool.h>
 
 bool terminal_is_tty(void);
 unsigned terminal_columns(void); /* at least 40 */

@@ -109,6 +109,6 @@ void control_add_counters(const struct control *c, const struct turn *t, struct 
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN
 #define CONTROL_COUNT_ONE(field, name) +1
-    _Static_assert(24 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
+    static_assert(24 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
 #undef CONTROL_COUNT_ONE
 }

@@ -1,6 +1,6 @@
 #include "core/flags/flag_tally.h"
 
-_Static_assert(FLAG_ARM_LATENCY_BUCKETS_MAX_ITEMS == HISTOGRAM_BUCKETS, "an arm holds a histogram");
+static_assert(FLAG_ARM_LATENCY_BUCKETS_MAX_ITEMS == HISTOGRAM_BUCKETS, "an arm holds a histogram");
 
 static void add_scores(struct flag_tally *t, const struct flag_arm *arm)
 {

@@ -11,8 +11,8 @@
 #define HEADER_MAX 256u
 #define OTHER_MAX  400u
 
-_Static_assert(2 * (METHOD_MAX + TARGET_MAX + 3 * HEADER_MAX + 5) + OTHER_MAX <= REQUEST_LINE_MAX,
-               "a client cannot push the status out of the line");
+static_assert(2 * (METHOD_MAX + TARGET_MAX + 3 * HEADER_MAX + 5) + OTHER_MAX <= REQUEST_LINE_MAX,
+              "a client cannot push the status out of the line");
 
 void access_line_write_rules(struct buf *out, struct bytes service)
 {

@@ -22,7 +22,6 @@
  * A host sees only its own requests, so several hosts may each count the same endpoint as busy. `ceiling` bounds the
  * sum: it is the same estimate for the case that all endpoints are busy.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define CONCURRENCY_EVERY_MS  250u   /* minimum interval between samples */

@@ -7,8 +7,6 @@
  */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
-
 #define RELOADS_BURST    5
 #define RELOADS_INTERVAL (5 * KITH_SEC)
 

@@ -11,8 +11,6 @@
  */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
-
 /* Time for the last frames to be sent before the sockets close. */
 #define TERMINATION_LINGER (300 * KITH_MS)
 /* The goodbye is sent only once it is on disk, which may take this long. */

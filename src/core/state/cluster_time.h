@@ -7,8 +7,6 @@
 #include "lib/base/hlc.h"
 #include "lib/base/time.h"
 
-#include <stdbool.h>
-
 /* Two clocks that both count as right can differ by this much. */
 #define CLUSTER_TIME_TOLERANCE (2 * HLC_MAX_AHEAD)
 

@@ -20,9 +20,9 @@ struct expanded_content {
     struct content content;
 };
 
-_Static_assert(offsetof(struct expanded_content, row) + sizeof(struct row) ==
-                   offsetof(struct expanded_content, content),
-               "content_expanded_row() finds the row there");
+static_assert(offsetof(struct expanded_content, row) + sizeof(struct row) ==
+                  offsetof(struct expanded_content, content),
+              "content_expanded_row() finds the row there");
 
 struct contents {
     struct expanded_content **buckets; /* by hash of the record */
@@ -146,7 +146,7 @@ static size_t decoded_ptr_offset(size_t record_len)
 {
     size_t end = offsetof(struct content, bytes) + record_len;
 
-    return (end + _Alignof(void *) - 1) & ~(_Alignof(void *) - 1);
+    return (end + alignof(void *) - 1) & ~(alignof(void *) - 1);
 }
 
 static size_t allocation_size(enum table_id table, size_t record_len)

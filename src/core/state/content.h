@@ -27,8 +27,8 @@ struct content {
     uint8_t bytes[];
 };
 
-_Static_assert(offsetof(struct content, bytes) == 28,
-               "a registry of 172,000 instances has 240,000 of these");
+static_assert(offsetof(struct content, bytes) == 28,
+              "a registry of 172,000 instances has 240,000 of these");
 
 /* Returns a new reference to the content for `row`: the existing content in `shared`, or a new one with a copy of
  * the record. If `shared` is NULL, compact contents are allocated from `blocks`. */

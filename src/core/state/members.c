@@ -32,7 +32,7 @@ struct node {
 };
 
 /* A simulation of 10,000 peers has 100 million of these. */
-_Static_assert(sizeof(struct node) <= 56, "what a peer keeps of its own for each member is small");
+static_assert(sizeof(struct node) <= 56, "what a peer keeps of its own for each member is small");
 
 /* The decoded verdict about a member. Most members have none. */
 struct verdict_entry {

@@ -6,8 +6,6 @@
  */
 #include "core/wire/gen/member.h"
 
-#include <stdbool.h>
-
 static inline const char *member_state_label(enum member_state state, bool restarting)
 {
     return state == MEMBER_STATE_DEAD && restarting ? "restarting" : member_state_name(state);

@@ -23,7 +23,7 @@ enum task_bit {
     TASK_BIT_END,
 };
 
-_Static_assert(TASK_BIT_END <= 64, "no bit is left: lower the first one");
+static_assert(TASK_BIT_END <= 64, "no bit is left: lower the first one");
 
 #define TASK_FLAG(name) (UINT64_C(1) << TASK_BIT_##name)
 

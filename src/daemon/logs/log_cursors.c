@@ -117,7 +117,7 @@ static bool has_fired(const struct buf *fired, int watch)
 
 static void read_inotify_events(struct log_cursors *c)
 {
-    _Alignas(struct inotify_event) char events[4096];
+    alignas(struct inotify_event) char events[4096];
     struct buf fired = {0};
     bool overflow = false;
 

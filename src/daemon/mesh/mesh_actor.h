@@ -16,7 +16,6 @@
 #include "core/mesh/haproxy_ingress.h"
 
 #include <czmq.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define MESH_ACTOR_READ_US      (10 * KITH_MS)

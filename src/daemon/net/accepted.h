@@ -10,7 +10,6 @@
  * libzmq's I/O thread writes the records, and the peer's thread reads them. The last ACCEPTED_MAX are kept.
  */
 #include <netinet/in.h>
-#include <stdbool.h>
 
 #define ACCEPTED_MAX  1024
 #define ACCEPTED_TEXT INET6_ADDRSTRLEN

@@ -1,7 +1,6 @@
 #include "daemon/net/handshake.h"
 #include <errno.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -172,7 +172,7 @@ static bool is_reply(const struct cmsghdr *header, const struct path_probe *prob
 bool path_prober_next_reply(int fd, struct path_probe *ret)
 {
     for (;;) {
-        _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct icmp_report))];
+        alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct icmp_report))];
         struct msghdr message = {.msg_iov = &(struct iovec){ret, sizeof *ret},
                                  .msg_iovlen = 1,
                                  .msg_control = control,

@@ -135,15 +135,13 @@ void store_update_stats(struct store *s)
 
 void store_stats(const struct store *s, struct store_stats *ret)
 {
-    struct store *m = (struct store *)(uintptr_t)s; /* C17's atomic_load() takes no const */
-
     *ret = (struct store_stats){
-        .syncs = atomic_load(&m->syncs),
-        .checkpoints = atomic_load(&m->checkpoints),
-        .redo_bytes = atomic_load(&m->redo_bytes[0]) + atomic_load(&m->redo_bytes[1]),
-        .file_bytes = atomic_load(&m->file_bytes),
-        .map_bytes = atomic_load(&m->map_bytes),
-        .free_pages = atomic_load(&m->free_pages),
+        .syncs = atomic_load(&s->syncs),
+        .checkpoints = atomic_load(&s->checkpoints),
+        .redo_bytes = atomic_load(&s->redo_bytes[0]) + atomic_load(&s->redo_bytes[1]),
+        .file_bytes = atomic_load(&s->file_bytes),
+        .map_bytes = atomic_load(&s->map_bytes),
+        .free_pages = atomic_load(&s->free_pages),
     };
 }
 

@@ -715,7 +715,7 @@ static void start_move(struct move *m)
     switch (m->effect.pass) {
     case DATA_PASS_REMOVE:
         retire_local_data(m);
-        /* fall through */
+        [[fallthrough]];
     case DATA_PASS_GIVE_UP:
         use_dir_owner(m);
         remove_staged(m);

@@ -106,7 +106,7 @@ static void on_program_exit(void *arg)
 
 /* Killed processes that are not reaped yet. Waiting could block for as long as their disk I/O takes, so they are
  * polled whenever a program is started or killed. */
-static _Thread_local pid_t killed[KILLED_MAX];
+static thread_local pid_t killed[KILLED_MAX];
 
 /* Reaps the killed processes that have exited, and adds `pid` to the list unless it is 0 or the list is full. */
 static void reap_killed(pid_t pid)

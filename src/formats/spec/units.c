@@ -2,6 +2,7 @@
 
 #include "lib/base/ascii.h"
 
+#include <stdckdint.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -104,7 +105,7 @@ static int consume_quantity(struct bytes *text, const struct unit *units,
     *ret_unit = len ? find_unit(units, bytes_of(text->data, len)) : units;
     if (!*ret_unit)
         return UNITS_UNKNOWN;
-    if (__builtin_mul_overflow(millis, (*ret_unit)->size, &product) || product % 1000)
+    if (ckd_mul(&product, millis, (*ret_unit)->size) || product % 1000)
         return UNITS_RANGE;
     *ret = product / 1000;
     *text = skip_spaces(bytes_of(text->data + len, text->len - len));

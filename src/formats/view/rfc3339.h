@@ -3,8 +3,6 @@
 /* Formats and parses RFC 3339 timestamps. Output is in UTC, with milliseconds. */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
-
 struct rfc3339 { /* returned by value, for printing: rfc3339_text(ms).s */
     char s[40];
 };

@@ -3,9 +3,7 @@
 #include "lib/base/mem.h"
 
 #include <assert.h>
-#include <stdalign.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -23,8 +23,7 @@ void arena_adopt(struct arena *a, struct arena *from);
  * block in a long-lived arena of known size. */
 void arena_reserve(struct arena *a, size_t size);
 /* The space that an allocation of this size uses, including padding. */
-#define ARENA_ALIGNED_SIZE(size)                                                                   \
-    (((size) + _Alignof(max_align_t) - 1) & ~(_Alignof(max_align_t) - 1))
+#define ARENA_ALIGNED_SIZE(size) (((size) + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1))
 void *arena_alloc(struct arena *a, size_t size); /* zeroed, aligned for any type */
 void *arena_array(struct arena *a, size_t count, size_t item_size); /* checks overflow */
 struct bytes arena_bytes(struct arena *a, struct bytes b);          /* a copy */

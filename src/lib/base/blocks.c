@@ -3,7 +3,6 @@
 #include "lib/base/mem.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,7 +44,7 @@ struct blocks {
     bool destroyed;
 };
 
-_Static_assert(sizeof(struct page) % UNIT == 0, "blocks behind it are aligned");
+static_assert(sizeof(struct page) % UNIT == 0, "blocks behind it are aligned");
 
 struct blocks *blocks_new(void)
 {

@@ -1,7 +1,6 @@
 #ifndef KITH_BASE_EMPTIED_H
 #define KITH_BASE_EMPTIED_H
 /* The rule by which backups and volumes detect a sudden loss of data. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define EMPTIED_MIN_BYTES (UINT64_C(1) << 20) /* smaller data vary too much */

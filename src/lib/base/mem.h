@@ -21,7 +21,7 @@ void mem_free(void *p);
     do {                                                                                           \
         if ((count) >= (capacity)) {                                                               \
             (capacity) = (capacity) ? 2 * (capacity) : MEM_INITIAL_ITEMS;                          \
-            (items) = mem_grow(items, capacity, sizeof(__typeof__(*(items))));                     \
+            (items) = mem_grow(items, capacity, sizeof(typeof(*(items))));                         \
         }                                                                                          \
     } while (0)
 

@@ -3,7 +3,6 @@
 #include "lib/base/mem.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define INTERPOLATION_STEPS 5u /* before a search falls back to bisection */

@@ -7,7 +7,6 @@
  */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct token_rate {

@@ -5,7 +5,6 @@
  * the order of their names. jansson holds 64-bit integers and doubles. Larger numbers are refused when text is parsed.
  */
 #include <jansson.h>
-#include <stdbool.h>
 
 bool json_is_integral(const json_t *number);
 int json_compare_numbers(const json_t *a, const json_t *b); /* < 0, 0, > 0 */

@@ -270,9 +270,8 @@ static bool check_matching_patterns(cursor *cur, const json_t *patterns, const c
 {
     const char *text;
     json_t *schema;
-    size_t j;
 
-    FOREACH_MEMBER(patterns, text, schema, j)
+    json_object_foreach((json_t *)(uintptr_t)patterns, text, schema)
     {
         if (!pattern_matches(cur, bytes_str(text), bytes_str(key)))
             continue;
@@ -358,9 +357,8 @@ static bool check_dependencies(cursor *cur, rule *r)
 {
     const char *key;
     json_t *dependency;
-    size_t i;
 
-    FOREACH_MEMBER(r->value, key, dependency, i)
+    json_object_foreach((json_t *)(uintptr_t)r->value, key, dependency)
     {
         if (!json_object_get(cur->value, key))
             continue;

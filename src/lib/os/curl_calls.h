@@ -32,7 +32,7 @@
     X(slist_free_all)
 
 struct curl_calls {
-#define MEMBER(name) __typeof__(curl_##name) *(name);
+#define MEMBER(name) typeof(curl_##name) *(name);
     CURL_CALLS(MEMBER)
 #undef MEMBER
 };

@@ -32,8 +32,8 @@ bool disk_is_under_pressure(struct disk_space disk)
     return disk.free < disk.total / DISK_PRESSURE_DIVISOR;
 }
 
-static _Thread_local struct tree_size measured; /* nftw() has no context argument */
-static _Thread_local int64_t recent_since_s;
+static thread_local struct tree_size measured; /* nftw() has no context argument */
+static thread_local int64_t recent_since_s;
 
 static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)
 {

@@ -4,7 +4,6 @@
  * Measures file systems and directories. Pulls, uploads, moves and backups leave a reserve free, because the cluster
  * state and the running services need a writable disk.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DISK_RESERVE_DIVISOR  20 /* 5 % of the disk */

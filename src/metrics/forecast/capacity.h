@@ -7,7 +7,6 @@
  *   memory   the maximum plus 15 %, since a process cannot wait for memory
  *   disk     the day on which it will be full, from the mean and the variation of the daily growth
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
  * hours is fitted on each call, and regularized towards yesterday's values, adjusted by the difference so far. With
  * less than two weeks of data it uses only two days. With less than one week the forecast repeats the previous day.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #define HOURS_AHEAD     48

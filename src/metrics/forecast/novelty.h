@@ -4,7 +4,6 @@
  * Measures how novel a value is: its distance from the nearest value of the last four weeks. It stores no values, only
  * when each bucket of their range was last hit. The range doubles when a value falls outside it.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define NOVELTY_BUCKETS 512

@@ -4,7 +4,6 @@
  * A metric's usual level at each time of a day or week (UTC): the means of equal intervals, linearly interpolated
  * between their midpoints.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define PROFILE_INTERVALS_MAX 168

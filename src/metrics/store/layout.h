@@ -13,7 +13,6 @@
  * wrong checksums and reads as a gap. Numbers are in this machine's byte order, and a file with another byte order is
  * not read.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

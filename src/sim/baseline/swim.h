@@ -23,7 +23,6 @@
 #include "lib/base/rng.h"
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define SWIM_PERIOD             KITH_SEC

@@ -4,7 +4,6 @@
 #include <linux/capability.h>
 #include <linux/netlink.h>
 #include <sched.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 

@@ -8,7 +8,6 @@
 #include "lib/base/time.h"
 #include "workload/image/image_sandbox.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define TOOL_LINE_MAX 1024

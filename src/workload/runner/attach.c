@@ -53,7 +53,7 @@ static bool wait_readable(int fd, int signals)
 static bool receive_fds(int connection, int fds[3])
 {
     char packet[16];
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(3 * sizeof(int))];
+    alignas(struct cmsghdr) char control[CMSG_SPACE(3 * sizeof(int))];
     struct iovec part = {.iov_base = packet, .iov_len = sizeof packet};
     struct msghdr message = {.msg_iov = &part,
                              .msg_iovlen = 1,

@@ -197,7 +197,7 @@ const char *child_prepare_exec(const struct child_user *who, const char *dir, ui
 
 pid_t child_clone(int (*program)(void *arg), void *arg)
 {
-    static _Alignas(16) char stack[STACK_BYTES];
+    static alignas(16) char stack[STACK_BYTES];
     return clone(program, stack + sizeof stack, CLONE_VM | CLONE_VFORK | SIGCHLD, arg);
 }
 

@@ -13,8 +13,6 @@
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"
 
-#include <stdbool.h>
-
 /* Call it before kith-run becomes a subreaper, so that the guard is not its child. Returns a descriptor that must stay
  * open, or -1 with errno. */
 int guard_start(const char *dir, const struct ulid *instance);

@@ -13,7 +13,6 @@
  * resume.
  */
 #include "lib/base/time.h"
-#include <stdbool.h>
 
 /* Interval while the lease is LEASE_UNLIMITED; shorter than FENCING_GRACE. */
 #define RUN_LEASE_POLL (3 * KITH_SEC)

@@ -19,7 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-_Static_assert(PROGRAM_PROBE_REFUSED > CHILD_HOST_ERROR, "it is no status of child_start()");
+static_assert(PROGRAM_PROBE_REFUSED > CHILD_HOST_ERROR, "it is no status of child_start()");
 
 struct probe_run {
     const char *data;

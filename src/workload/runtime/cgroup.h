@@ -7,7 +7,6 @@
  * /proc/self/cgroup and mountinfo.
  */
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cgroup_limits { /* UINT64_MAX: none */

@@ -6,7 +6,6 @@
  */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -5,7 +5,6 @@
  * /sys/devices/system/node (the kernel's Documentation/ABI/stable/sysfs-devices-node). Its descendants inherit the
  * binding.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define NUMA_NODES_MAX 64

@@ -10,7 +10,6 @@
  *
  * Neither mechanism restricts connections to Unix sockets outside the hidden directories.
  */
-#include <stdbool.h>
 
 #define PATH_LIMIT_MAX 8
 

@@ -7,7 +7,6 @@
  * Calls that were added after Linux 5.0 fail with ENOSYS, which programs expect of them. So a new kernel cannot add a
  * way around the list. Containers have another filter (workload/image/image_seccomp.h).
  */
-#include <stdbool.h>
 
 enum syscall_limit_sockets {
     SYSCALL_LIMIT_NO_SOCKETS, /* and no ioctl(), which only resolvers need */

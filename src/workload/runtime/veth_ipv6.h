@@ -4,7 +4,6 @@
  * Adds IPv6 to the veth pair of a container (core/network/ipv6_edge.h). kith-run does so before the container starts,
  * and kithd does if the host gets IPv6 later. A pair is identified by the container's IPv4 address.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Whether the pair exists without IPv6. */

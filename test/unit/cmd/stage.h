@@ -6,8 +6,6 @@
  */
 #include "core/wire/wire.h"
 
-#include <stdbool.h>
-
 #define STAGE_MAX 64
 
 struct stage_line { /* what is said to one kind of request */

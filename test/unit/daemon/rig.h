@@ -3,7 +3,6 @@
 /* Helpers for the daemon's tests: private addresses, key pairs, polling of a transport, and temporary directories. */
 #include "daemon/net/transport.h"
 #include "daemon/pollset.h"
-#include <stdbool.h>
 
 #define RIG_DEADLINE_US (20 * KITH_SEC) /* nothing here takes as long on a healthy machine */
 

@@ -12,8 +12,6 @@
  */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
-
 /*
  * Decides when a call in flight is lost. Kith's own workers send a heartbeat for each call as soon as they receive it,
  * and then every second. Other clients of the bus send none. The caller decides how to handle a loss.

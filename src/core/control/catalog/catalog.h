@@ -89,7 +89,7 @@ struct service {
     kith_time healthy_changed_us; /* when the set of healthy instances last changed, as seen here */
 };
 
-_Static_assert(sizeof(struct service) <= 216, "there are tens of thousands");
+static_assert(sizeof(struct service) <= 216, "there are tens of thousands");
 
 static inline int name_ref_compare(const struct name_ref *a, const struct name_ref *b)
 {

@@ -71,7 +71,7 @@ struct instance {
     uint8_t draining : 1;    /* local state; see catalog_set_draining() */
 };
 
-_Static_assert(sizeof(struct instance) <= 24, "there are hundreds of thousands");
+static_assert(sizeof(struct instance) <= 24, "there are hundreds of thousands");
 
 /* Returns whether the slot is being moved to another host. */
 static inline bool placement_is_moving(const struct placement *p)

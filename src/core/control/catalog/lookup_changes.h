@@ -8,8 +8,6 @@
 #include "lib/base/tree.h"
 #include "lib/base/ulid.h"
 
-#include <stdbool.h>
-
 struct changed_name {
     struct bytes name; /* owned */
     TREE_ENTRY(changed_name) by_name;

@@ -16,7 +16,7 @@ static uint16_t add_name_ref(struct name_ref *list, uint16_t count, struct servi
     return count + 1;
 }
 
-_Static_assert(SERVICE_SPEC_DEPENDS_ON_MAX_ITEMS <= UINT8_MAX, "migration_refs_n has one byte");
+static_assert(SERVICE_SPEC_DEPENDS_ON_MAX_ITEMS <= UINT8_MAX, "migration_refs_n has one byte");
 
 static struct name_ref *migration_refs_of(const struct service *s)
 {

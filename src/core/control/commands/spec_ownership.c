@@ -136,7 +136,7 @@ static void mark_foreign(const struct spec_ownership *ctx, const struct apply *r
     spec->mesh.traffic = shares;
 }
 
-_Static_assert(SERVICE_SPEC_NEEDS_MAX_ITEMS <= 64, "foreign_needs has a bit for each");
+static_assert(SERVICE_SPEC_NEEDS_MAX_ITEMS <= 64, "foreign_needs has a bit for each");
 
 const struct service_spec *spec_ownership_record(struct spec_ownership *ctx,
                                                  const struct service_spec *specs, uint32_t n)

@@ -6,8 +6,6 @@
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"
 
-#include <stdbool.h>
-
 /* ---- drained hosts ---- */
 
 /* After `kith host drain`, a host gets only the services that run on every host, or that have their data there. */

@@ -13,8 +13,6 @@
  */
 #include "core/wire/gen/heal.h"
 
-#include <stdbool.h>
-
 #define HEAL_SETTLE_MS  (20 * 1000)
 #define HEAL_RELAPSE_MS (60 * 60 * 1000)
 #define HEAL_RETRY_MS   (30 * 60 * 1000) /* counted from the last step */

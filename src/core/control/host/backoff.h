@@ -4,7 +4,6 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* ---- restarts ---- */

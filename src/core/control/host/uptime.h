@@ -7,8 +7,6 @@
  */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
-
 #define UPTIME_OUTAGES 256u
 
 struct outage {

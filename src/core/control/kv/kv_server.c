@@ -18,7 +18,8 @@
 
 /* The proposer is the first live voter by rendezvous hashing of this id. All keys share one id, so that any
  * transaction is a single decision. */
-static const struct ulid proposer_id = {.b = "keys and locks  "};
+static const struct ulid proposer_id = {
+    .b = {'k', 'e', 'y', 's', ' ', 'a', 'n', 'd', ' ', 'l', 'o', 'c', 'k', 's', ' ', ' '}};
 
 struct key_lock {
     struct bytes key; /* owned */

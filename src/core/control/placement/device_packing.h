@@ -9,7 +9,6 @@
  * On the trace of a cluster with 6,212 GPUs, it allocates as many as the published runs (`scripts/bench place`). Pure:
  * it maps numbers about hosts and services to a score.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

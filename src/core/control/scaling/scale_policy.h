@@ -18,7 +18,6 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* ---- the idle timeout ---- */

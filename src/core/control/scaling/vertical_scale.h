@@ -7,8 +7,6 @@
  */
 #include "core/wire/gen/service.h"
 
-#include <stdbool.h>
-
 /* since the last version was applied */
 #define VERTICAL_SCALE_INTERVAL_MS (INT64_C(24) * 3600 * 1000)
 

@@ -80,9 +80,9 @@ static bool collect_secret_name(void *arg, const struct spec_value *value)
     return true;
 }
 
-_Static_assert(BACKUP_ORDER_SECRETS_MAX_ITEMS >=
-                   SERVICE_SPEC_SECRETS_MAX_ITEMS + CONTAINER_SPEC_MOUNTS_MAX_ITEMS + 8,
-               "an order holds all secrets of a service");
+static_assert(BACKUP_ORDER_SECRETS_MAX_ITEMS >=
+                  SERVICE_SPEC_SECRETS_MAX_ITEMS + CONTAINER_SPEC_MOUNTS_MAX_ITEMS + 8,
+              "an order holds all secrets of a service");
 
 const char *backup_order_add_secrets(struct backup_order *order, const struct context *c,
                                      const struct turn *t, const struct service_spec *spec,

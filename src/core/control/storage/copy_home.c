@@ -119,7 +119,7 @@ static void keep_snapshots_for(const struct set_ctx *ctx, const struct ulid *nod
         keep[(*n)++] = ctx->first->pool.base;
 }
 
-_Static_assert(
+static_assert(
     POOL_ORDER_KEEP_MAX_ITEMS >= 3 * (VOLUME_POOL_STANDBYS_MAX_ITEMS + 2) + REPLICA_PARENTS_MAX,
     "an order keeps the snapshots of the home, its standbys, the target of a move and a standby cluster");
 

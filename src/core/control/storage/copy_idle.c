@@ -127,8 +127,8 @@ static struct unchanged_snapshots collect_unchanged(struct volume_ctx *w, uint64
     return found;
 }
 
-_Static_assert(UNCHANGED_SNAPSHOTS_IDS_MAX >= POOL_ORDER_BATCH_MAX_ITEMS * sizeof(struct ulid),
-               "one entry has room for a whole batch");
+static_assert(UNCHANGED_SNAPSHOTS_IDS_MAX >= POOL_ORDER_BATCH_MAX_ITEMS * sizeof(struct ulid),
+              "one entry has room for a whole batch");
 
 /* Appends the ids of the snapshots that any host has as its newest, or is receiving. */
 static void list_held(struct buf *ids, struct volume_ctx *w)

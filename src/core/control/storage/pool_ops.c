@@ -107,7 +107,7 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
 struct task *pool_ops_sync_task(struct volume_ctx *w, enum sync_step step, const struct ulid *set,
                                 const struct ulid *key)
 {
-    return tasks_get(w->tasks, w->turn, (enum task_kind)(TASK_SYNC_STEP + step), set, key);
+    return tasks_get(w->tasks, w->turn, (enum task_kind)(TASK_SYNC_STEP + (int)step), set, key);
 }
 
 bool pool_ops_is_task_due(struct volume_ctx *w, const struct task *task)

@@ -19,7 +19,6 @@
  */
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

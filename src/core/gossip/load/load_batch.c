@@ -29,7 +29,7 @@ struct host_lists {
     struct host_list by_hash, by_index;
 };
 
-_Static_assert(HOSTS_MAX <= UINT16_MAX, "a host's number has two bytes while a batch is made");
+static_assert(HOSTS_MAX <= UINT16_MAX, "a host's number has two bytes while a batch is made");
 
 /* A key is the host's hash, followed by 16 bits that identify an endpoint, or are 0 for the host itself. */
 static uint32_t host_of(uint64_t key)

@@ -8,8 +8,6 @@
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"
 
-#include <stdbool.h>
-
 #define NEARBY_MAX 32
 /* A candidate is dropped after this many unanswered pings. */
 #define NEARBY_PINGS_MAX 4

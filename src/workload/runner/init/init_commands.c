@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -104,7 +103,7 @@ static bool kill_children(pid_t command)
     return found;
 }
 
-static _Noreturn void exec_command(char **argv, const int fds[3], int failure)
+[[noreturn]] static void exec_command(char **argv, const int fds[3], int failure)
 {
     for (int i = 0; i < 3; i++)
         dup2(fds[i], i);
@@ -143,7 +142,7 @@ static void supervise_command(pid_t program, int fd)
     }
 }
 
-static _Noreturn void run_command(char **argv, const int fds[3], int fd)
+[[noreturn]] static void run_command(char **argv, const int fds[3], int fd)
 {
     char text[512];
     int failure[2];

@@ -4,7 +4,6 @@
  * Expands sealed words: command-line arguments that may contain passwords. runc stores its configuration in a file, so
  * the configuration has only placeholders, and kith-run sends the real arguments over its connection (INIT_CALL_WORD).
  */
-#include <stdbool.h>
 
 /* Appends a word to the expansion of `placeholder`. Both are copied. Returns false if memory runs out. */
 bool sealed_words_add(const char *placeholder, const char *word);

@@ -7,7 +7,6 @@
 #include <pthread.h>
 #include <resolv.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>

@@ -123,7 +123,7 @@ static void expect(const char *name, uint16_t type, unsigned rcode, size_t n, co
 
     if (ldns_pkt_get_rcode(pkt) != rcode || ldns_pkt_ancount(pkt) != n)
         fail_msg("%s: %s, %u records", name,
-                 ldns_lookup_by_id(ldns_rcodes, ldns_pkt_get_rcode(pkt))->name,
+                 ldns_lookup_by_id(ldns_rcodes, (int)ldns_pkt_get_rcode(pkt))->name,
                  ldns_pkt_ancount(pkt));
     if (n && ask_count(ldns_pkt_answer(pkt), first) != 1)
         fail_msg("%s: no %s but %s", name, first, ask_text(ldns_pkt_answer(pkt), 0));
@@ -517,7 +517,7 @@ static struct bytes said(ldns_pkt_rcode rcode, const char *const *records)
     free(wire);
     assert_int_equal(ldns_wire2pkt(&pkt, other.data, other.len), LDNS_STATUS_OK);
     ldns_pkt_set_qr(pkt, true);
-    ldns_pkt_set_rcode(pkt, rcode);
+    ldns_pkt_set_rcode(pkt, (uint8_t)rcode);
     for (; *records; records++) {
         ldns_rr *rr;
 

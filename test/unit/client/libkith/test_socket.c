@@ -13,18 +13,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(ZMQ_PAIR_ == ZMQ_PAIR && ZMQ_REQ_ == ZMQ_REQ && ZMQ_DEALER_ == ZMQ_DEALER &&
-                   ZMQ_ROUTER_ == ZMQ_ROUTER,
-               "types");
-_Static_assert(ZMQ_ROUTING_ID_ == ZMQ_ROUTING_ID && ZMQ_EVENTS_ == ZMQ_EVENTS &&
-                   ZMQ_LINGER_ == ZMQ_LINGER && ZMQ_ROUTER_MANDATORY_ == ZMQ_ROUTER_MANDATORY &&
-                   ZMQ_IMMEDIATE_ == ZMQ_IMMEDIATE && ZMQ_IPV6_ == ZMQ_IPV6 &&
-                   ZMQ_REQ_CORRELATE_ == ZMQ_REQ_CORRELATE && ZMQ_REQ_RELAXED_ == ZMQ_REQ_RELAXED,
-               "options");
-_Static_assert(ZMQ_DONTWAIT_ == ZMQ_DONTWAIT && ZMQ_SNDMORE_ == ZMQ_SNDMORE &&
-                   ZMQ_POLLIN_ == ZMQ_POLLIN && ZMQ_POLLOUT_ == ZMQ_POLLOUT,
-               "flags");
-_Static_assert(sizeof(zmq_msg_t) == 64 && offsetof(zmq_pollitem_t, events) == 12, "structs");
+static_assert(ZMQ_PAIR_ == ZMQ_PAIR && ZMQ_REQ_ == ZMQ_REQ && ZMQ_DEALER_ == ZMQ_DEALER &&
+                  ZMQ_ROUTER_ == ZMQ_ROUTER,
+              "types");
+static_assert(ZMQ_ROUTING_ID_ == ZMQ_ROUTING_ID && ZMQ_EVENTS_ == ZMQ_EVENTS &&
+                  ZMQ_LINGER_ == ZMQ_LINGER && ZMQ_ROUTER_MANDATORY_ == ZMQ_ROUTER_MANDATORY &&
+                  ZMQ_IMMEDIATE_ == ZMQ_IMMEDIATE && ZMQ_IPV6_ == ZMQ_IPV6 &&
+                  ZMQ_REQ_CORRELATE_ == ZMQ_REQ_CORRELATE && ZMQ_REQ_RELAXED_ == ZMQ_REQ_RELAXED,
+              "options");
+static_assert(ZMQ_DONTWAIT_ == ZMQ_DONTWAIT && ZMQ_SNDMORE_ == ZMQ_SNDMORE &&
+                  ZMQ_POLLIN_ == ZMQ_POLLIN && ZMQ_POLLOUT_ == ZMQ_POLLOUT,
+              "flags");
+static_assert(sizeof(zmq_msg_t) == 64 && offsetof(zmq_pollitem_t, events) == 12, "structs");
 
 #define WAIT_MS 10000
 

@@ -84,8 +84,8 @@ struct pool_disks {
 };
 
 #define EACH(item, array)                                                                          \
-    for (__typeof__(&(array)[0]) item = (array);                                                   \
-         item < (array) + sizeof(array) / sizeof((array)[0]); item++)
+    for (typeof(&(array)[0]) item = (array); item < (array) + sizeof(array) / sizeof((array)[0]);  \
+         item++)
 
 struct pool_disks *pool_disks_new(struct world *w)
 {

@@ -3,8 +3,6 @@
 /* Helpers that write services to a lookup file and read them back. */
 #include "daemon/store/lookup_file.h"
 
-#include <stdbool.h>
-
 /* A service NAME of so many endpoints, all of one `round`: readers can see whether two rows are mixed. */
 void lookups_put(struct lookup_file *f, const char *name, uint32_t endpoints, uint32_t round);
 void lookups_remove(struct lookup_file *f, const char *name);

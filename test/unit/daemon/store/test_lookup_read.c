@@ -340,8 +340,8 @@ static void run_scheduled_write(void)
     schedule = bits >> 1;
 }
 
-__typeof__(arena_array) __real_arena_array, __wrap_arena_array;
-__typeof__(arena_bytes) __real_arena_bytes, __wrap_arena_bytes;
+typeof(arena_array) __real_arena_array, __wrap_arena_array;
+typeof(arena_bytes) __real_arena_bytes, __wrap_arena_bytes;
 
 void *__wrap_arena_array(struct arena *a, size_t count, size_t item_size)
 {

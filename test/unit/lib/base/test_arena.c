@@ -2,7 +2,6 @@
 
 #include "test.h"
 
-#include <stdalign.h>
 #include <string.h>
 
 static void test_memory_is_zeroed_and_aligned(void **state)

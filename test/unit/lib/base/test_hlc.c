@@ -2,8 +2,6 @@
 
 #include "test.h"
 
-#include <stdbool.h>
-
 #define NOON (INT64_C(1700000000) * KITH_SEC)
 
 static void test_follows_the_wall_clock(void **state)

@@ -3,7 +3,6 @@
 #include "lib/base/rng.h"
 #include "test.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #define COUNT 5000u

@@ -60,28 +60,10 @@ static void the_layout_is_that_of_jansson(void **state)
 static void invalid_json_is_rejected(void **state)
 {
     (void)state;
-    static const char *const texts[] = {"",
-                                        "-",
-                                        "01",
-                                        "1.",
-                                        ".5",
-                                        "1e",
-                                        "+1",
-                                        "NaN",
-                                        "tru",
-                                        "[1,]",
-                                        "[1 2]",
-                                        "{\"a\"}",
-                                        "{\"a\":1,}",
-                                        "{a:1}",
-                                        "\"a",
-                                        "\"\\",
-                                        "\"\\x\"",
-                                        "\"\\u12\"",
-                                        "\"\n\"",
-                                        "\"\xff"
-                                        "1\"",
-                                        "1 1"};
+    static const char *const texts[] = {
+        "",    "-",    "01",      "1.",        ".5",      "1e",         "+1",
+        "NaN", "tru",  "[1,]",    "[1 2]",     "{\"a\"}", "{\"a\":1,}", "{a:1}",
+        "\"a", "\"\\", "\"\\x\"", "\"\\u12\"", "\"\n\"",  "\"\3771\"",  "1 1"};
     json_error_t error;
 
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {

@@ -3,7 +3,6 @@
 #include "test.h"
 
 #include <math.h>
-#include <stdbool.h>
 
 #define N 3
 

@@ -26,7 +26,7 @@ static struct arena mem;
 static char directory[32];
 static int renames_left = -1; /* until all of them fail, as after a crash; -1: none does */
 
-__typeof__(renameat) __real_renameat, __wrap_renameat;
+typeof(renameat) __real_renameat, __wrap_renameat;
 
 int __wrap_renameat(int from, const char *old, int to, const char *new)
 {

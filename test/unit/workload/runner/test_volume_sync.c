@@ -32,7 +32,7 @@ static const char *const names[FILES] = {"a", "b", "c"};
 static bool
     trusts_live_file; /* the planted fault: the volume's file counts as the common ancestor */
 
-__typeof__(sync_index_get) __real_sync_index_get, __wrap_sync_index_get;
+typeof(sync_index_get) __real_sync_index_get, __wrap_sync_index_get;
 
 uint64_t __wrap_sync_index_get(const struct sync_index *index, const char *path)
 {

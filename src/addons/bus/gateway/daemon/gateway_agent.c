@@ -99,7 +99,7 @@ static bool send_plan(struct agent *a)
     return complete;
 }
 
-static _Noreturn void serve_commands(struct connection *conn, int fd)
+[[noreturn]] static void serve_commands(struct connection *conn, int fd)
 {
     struct agent a = {.conn = conn, .out = fdopen(fd, "w")};
     char command;

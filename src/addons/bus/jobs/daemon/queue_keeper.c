@@ -89,7 +89,7 @@ static void audit_and_report(struct keeper *k)
     json_decref(report);
 }
 
-static _Noreturn void keep_queues(struct connection *conn, int fd)
+[[noreturn]] static void keep_queues(struct connection *conn, int fd)
 {
     struct keeper k = {.out = fdopen(fd, "w")};
     struct queue_meter meter = {0};

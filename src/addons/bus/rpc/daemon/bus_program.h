@@ -7,7 +7,6 @@
 #include "lib/base/buf.h"
 
 #include <poll.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define PROGRAM_OUTPUT_MAX (1u << 20)

@@ -68,8 +68,8 @@ struct source_list {
     uint32_t count;
 };
 
-_Static_assert(REPLICA_MANIFEST_SOURCES_MAX_ITEMS > COPIES_VOLUMES_MAX,
-               "a manifest has room for every set, and for the first problems");
+static_assert(REPLICA_MANIFEST_SOURCES_MAX_ITEMS > COPIES_VOLUMES_MAX,
+              "a manifest has room for every set, and for the first problems");
 
 static void add_source(struct source_list *list, const struct object_scan *scan,
                        struct replica_source source)

@@ -9,7 +9,6 @@
 #include "core/control/federation/standby/realm_vote.h"
 #include "lib/base/time.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* ---- replication lag ---- */

@@ -129,8 +129,8 @@ static void store_blob(unsigned host, struct bytes digest)
 
 /* ---- the daemon ---- */
 
-__typeof__(file_watch_tick) __real_file_watch_tick, __wrap_file_watch_tick;
-__typeof__(sim_data_dirs_on_start) __wrap_sim_data_dirs_on_start;
+typeof(file_watch_tick) __real_file_watch_tick, __wrap_file_watch_tick;
+typeof(sim_data_dirs_on_start) __wrap_sim_data_dirs_on_start;
 
 kith_time __wrap_file_watch_tick(const struct local_instances *locals, struct context *c,
                                  struct turn *t, struct local_instance *i)

@@ -578,7 +578,7 @@ static void a_handover_makes_no_services_wait_for_each_other(void **state)
 
 static unsigned releases_decoded;
 
-__typeof__(release_row_decode) __real_release_row_decode, __wrap_release_row_decode;
+typeof(release_row_decode) __real_release_row_decode, __wrap_release_row_decode;
 
 int __wrap_release_row_decode(struct release_row *ret, struct bytes in, struct arena *mem,
                               struct wire_error *err)
