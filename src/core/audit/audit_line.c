@@ -150,7 +150,7 @@ static struct bytes consume_bytes(struct bytes *rest, size_t len)
 {
     struct bytes ret = bytes_of(rest->data, len < rest->len ? len : rest->len);
 
-    if (ret.len)
+    if (rest->data)
         *rest = bytes_of(rest->data + ret.len, rest->len - ret.len);
     return ret;
 }

@@ -41,7 +41,7 @@ const char *access_read_object(struct access_object *ret, struct bytes text)
     if (at + 1 >= text.len)
         return "the name is missing after the colon; * matches all names";
     ret->prefix = text.data[text.len - 1] == '*';
-    ret->name = bytes_of(colon + 1, text.len - at - 1 - ret->prefix);
+    ret->name = bytes_of(text.data + at + 1, text.len - at - 1 - ret->prefix);
     if (ret->name.len > ACCESS_OBJECT_NAME_MAX)
         return "a name can have at most 256 bytes";
     if (memchr(ret->name.data, '*', ret->name.len))

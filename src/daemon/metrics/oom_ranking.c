@@ -340,7 +340,7 @@ bool oom_ranking_poll(struct oom_ranking *r, kith_time now_us, struct event_pres
         }
     }
     bool has_evicted = memory_gauge_detect_thrashing(&r->gauge, level, now_us) &&
-                       now_us >= r->next_eviction_us &&
+                       level.total_bytes && now_us >= r->next_eviction_us &&
                        evict_next_victim(r, level.total_bytes, now_us);
 
     /* After the scan, so that a kill that has distorted it is in the same report. */

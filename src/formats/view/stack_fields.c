@@ -138,7 +138,7 @@ static json_t *summarize_drill(const void *item)
     if (drill->error.len)
         return json_sprintf("failed: " BYTES_FMT, BYTES_ARG(drill->error));
     return json_sprintf("passed at %s in %lld s", rfc3339_text(drill->passed_ms / 1000 * 1000).s,
-                        (long long)(drill->duration_ms / 1000 + (drill->duration_ms % 1000 > 0)));
+                        (long long)drill->duration_ms / 1000 + (drill->duration_ms % 1000 > 0));
 }
 
 static const struct column stack_items[] = {

@@ -197,7 +197,7 @@ size_t procfs_descendants(pid_t root, struct procfs_process **ret)
     *ret = mem_alloc((count + 1) * sizeof **ret);
     if (procs != NULL)
         mark_descendants(procs, count, root);
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; procs != NULL && i < count; i++) {
         if (!procs[i].is_descendant)
             continue;
         (*ret)[found].pid = procs[i].pid;

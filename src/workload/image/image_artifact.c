@@ -195,6 +195,8 @@ static int verify_checksum(struct fetch *f, const char *file)
         crypto_hash_sha256_update(&state, chunk, got);
     if (in == NULL || ferror(in)) {
         fetch_report("cannot read %s: %s", file, strerror(errno));
+        if (in != NULL)
+            fclose(in);
         return FETCH_HOST_ERROR;
     }
     fclose(in);

@@ -3,6 +3,8 @@
 #include "core/wire/mount_traits.h"
 #include "workload/runtime/runsecrets.h"
 
+#include <assert.h>
+
 static struct bytes find_last(const struct pair *all, uint32_t count, const char *name,
                               struct bytes otherwise)
 {
@@ -51,6 +53,7 @@ struct postgres_location postgres_locate(const struct postgres_container *c, str
     }
     if (!found.mount)
         return found;
+    assert(found.path.data || !longest);
     struct bytes below = bytes_str(
         arena_printf(mem, BYTES_FMT BYTES_FMT, BYTES_ARG(found.mount->subpath),
                      BYTES_ARG(bytes_of(found.path.data + longest, found.path.len - longest))));
