@@ -1102,6 +1102,9 @@ paths:
                 type: object
                 required: [name, services]
                 additionalProperties: true
+                properties:
+                  name: {type: string}
+                  services: {type: object, additionalProperties: true}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
