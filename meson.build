@@ -181,8 +181,8 @@ if fs.exists('src/cmd/meson.build')
 endif
 # Sanitizers add a pointer for each check. Relocating them is a fifth of a short run, and the tests make thousands.
 program_link_args = get_option('b_sanitize') == 'none' ? [] : ['-no-pie']
-# gold links sanitized code in little more than half the time.
-fast_linker = get_option('b_sanitize') == 'none' ? [] : cc.get_supported_link_arguments('-fuse-ld=gold')
+# gold links sanitized code in little more than half the time. It warns about the symbols of clang's runtime.
+fast_linker = get_option('b_sanitize') == 'none' or cc.get_id() != 'gcc' ? [] : cc.get_supported_link_arguments('-fuse-ld=gold')
 installed = [] # scripts/package builds these, and nothing else
 foreach name, parts : programs
     exe = executable(
@@ -191,7 +191,7 @@ foreach name, parts : programs
         include_directories: kith_inc,
         implicit_include_directories: false,
         c_args: system_args,
-        link_args: program_link_args + ('options' in parts ? [] : fast_linker), # it cannot link the static kith-init
+        link_args: 'options' in parts ? [] : program_link_args + fast_linker, # neither suits a static PIE such as kith-init
         dependencies: parts['deps'],
         override_options: parts.get('options', []),
         install: 'install' in parts,
