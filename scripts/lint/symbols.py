@@ -42,6 +42,8 @@ def symbols(archive, flag):
     out = subprocess.run(["nm", *flag, "--format=posix", archive], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=True)
     found = {line.split()[0] for line in out.stdout.decode().splitlines() if len(line.split()) >= 2}
     found = {re.sub(r"^__(\w+)_chk$", r"\1", symbol) for symbol in found}  # _FORTIFY_SOURCE adds a check of the size
+    # Compilers differ in which helpers they call to divide 128-bit integers, and clang compares for equality with bcmp.
+    found = {"memcmp" if symbol == "bcmp" else symbol for symbol in found if not re.fullmatch(r"__u?(div|mod|divmod)ti[34]", symbol)}
     return found - {"_GLOBAL_OFFSET_TABLE_"}  # the linker's own
 
 
