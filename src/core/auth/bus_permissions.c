@@ -2,6 +2,7 @@
 
 #include "lib/base/subject.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* later.SUBJECT, for delayed messages, is granted together with SUBJECT, never on its own. */
@@ -237,6 +238,7 @@ void bus_permissions_build(struct bus_permissions *ret, const struct authority_s
     /* May read every message. */
     if (is_allowed_on_all(who, ACCESS_PERMISSION_READ, OBJECT_KIND_TOPIC) &&
         is_allowed_on_all(who, ACCESS_PERMISSION_READ, OBJECT_KIND_STREAM)) {
+        assert(ret->subscribe.allow.items); /* it has room for one more */
         ret->subscribe.allow.items[0] = bytes_str(">");
         ret->subscribe.allow.count = 1;
     }

@@ -176,7 +176,6 @@ struct receiver_mistake receiver_check(const struct alert_receiver *r, struct ar
 {
     struct receiver_address address = receiver_address_of(r);
     unsigned addresses = 0;
-    const char *why;
 
     for (size_t k = 0; k < KINDS_N; k++)
         addresses += address_at(r, k).len > 0;
@@ -186,7 +185,9 @@ struct receiver_mistake receiver_check(const struct alert_receiver *r, struct ar
     if (!r->keep_address && addresses != 1)
         return (struct receiver_mistake){
             .why = "each receiver needs one of apprise, webhook, mail, alertmanager and heartbeat"};
-    if (addresses && (why = check_address(r, address.text)))
+    const char *why = addresses ? check_address(r, address.text) : NULL;
+
+    if (why)
         return (struct receiver_mistake){address.kind, why};
     if ((why = check_headers(r)))
         return (struct receiver_mistake){"headers", why};

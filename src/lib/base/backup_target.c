@@ -11,7 +11,7 @@ static bool skip_prefix(struct bytes *text, const char *prefix)
 {
     size_t len = strlen(prefix);
 
-    if (!bytes_starts(*text, bytes_str(prefix)))
+    if (!text->len || !bytes_starts(*text, bytes_str(prefix)))
         return false;
     *text = bytes_of(text->data + len, text->len - len);
     return true;

@@ -388,7 +388,7 @@ bool restoring_replace(struct backup_job *job)
     if (job->order.discard && !paths.live)
         return backup_job_remove(job, paths.previous);
     job->result.text = wire_text_sanitize(
-        &job->mem, bytes_str(paths.live ? move_out_of_live(job, &paths) : paths.previous),
+        &job->mem, bytes_str(paths.kept ? move_out_of_live(job, &paths) : paths.previous),
         BACKUP_RESULT_TEXT_MAX);
     return true;
 }

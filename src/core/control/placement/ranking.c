@@ -262,13 +262,15 @@ void ranking_select_service(struct ranking *r, const struct catalog *c, const st
         if (h)
             h->service_count++;
     }
-    r->tag_catalog = tags_are_specified(startable_spec(c, s)) ? c : NULL;
+    bool has_tags = tags_are_specified(startable_spec(c, s));
+
+    r->tag_catalog = has_tags ? c : NULL;
     for (size_t k = 0; k < r->count; k++) {
         r->hosts[k].domain_count = r->hosts[k].preferences = r->hosts[k].fails_constraints = 0;
         r->hosts[k].conflict = (struct affinity_exclusion){0};
         r->hosts[k].blockers = 0;
     }
-    if (r->tag_catalog)
+    if (has_tags)
         evaluate_tags(r, startable_spec(c, s));
     r->awaits_other = false;
     if (affinity_is_used(c) || r->dry_run_specs_n)
