@@ -75,7 +75,7 @@ def limits_hold():
 
 def an_unenforceable_limit_stops_nothing():
     """An update with a limit for which the host has no cgroup controller is refused while the old version keeps running."""
-    without_cgroups = ["unshare", "--mount", "sh", "-c", 'umount --lazy /sys/fs/cgroup && exec "$@"', "sh"]
+    without_cgroups = ["unshare", "--mount", "sh", "-c", 'umount --lazy --all --types cgroup,cgroup2 && exec "$@"', "sh"]
     if subprocess.run([*without_cgroups, "true"], capture_output=True, check=False).returncode:
         raise Skipped("it needs mount namespaces")
     with Cluster(1) as cluster:
