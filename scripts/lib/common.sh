@@ -58,7 +58,7 @@ configure() {
 
 # build_release COMMIT DIRECTORY: the programs of a release, in DIRECTORY/build.
 build_release() (
-    # Releases up to 0.4.0 were built by Debian's GCC, and rely on how it initializes unions.
+    # The C17 releases lack the flag that makes a newer GCC clear a whole union, so Debian's GCC builds them.
     if git -C "$root" grep -q c_std=c17 "$1" -- meson.build; then
         export CC='ccache /usr/bin/gcc'
     fi
