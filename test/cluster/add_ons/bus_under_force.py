@@ -7,9 +7,11 @@ file system still had in memory: that is the disk after a power cut.
 Names of steps as arguments run these alone, on a bus that begins with three servers.
 """
 import contextlib
+import datetime
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -61,6 +63,7 @@ where: n < 0
 to: heard.other
 """
 GAP_S = 10  # without an acknowledgement when a host goes
+GROWING_S = 5  # for saving, restarting and restoring, if a long election has used up GAP_S
 
 
 def run(*words):
@@ -180,6 +183,7 @@ class Publisher(Client):
 
     @contextlib.contextmanager
     def watched(self, what, most_s=None):
+        """`most_s` may be a function, which is called afterwards."""
         self.goes_on()
         first = len(self.acknowledged) - 1
         yield
@@ -187,8 +191,9 @@ class Publisher(Client):
         times = self.acknowledged[first:]
         gaps = sorted(b - a for a, b in zip(times, times[1:]))
         print("%s: at most %.2f s without an acknowledgement, usually %.2f s" % (what, gaps[-1], gaps[len(gaps) // 2]), flush=True)
+        most_s = most_s() if callable(most_s) else most_s
         if most_s and gaps[-1] > most_s:
-            raise Failed("%s: more than %d s without an acknowledgement" % (what, most_s))
+            raise Failed("%s: more than %.1f s without an acknowledgement" % (what, most_s))
 
 
 class Idler(Client):
@@ -299,13 +304,26 @@ def begin(cluster, hosts, *flags):
     cluster.idler, cluster.worker = Idler(cluster), Worker(cluster)
 
 
+def growing_limit_s(cluster):
+    """New servers vote as soon as they have one route. If that vote fails, nats-server repeats it after a random 4 to 9 s."""
+    log = kith(cluster, "logs", "kith-nats", "-n", "1000")
+
+    def times_of(message):
+        return [datetime.datetime.strptime(at, "%Y/%m/%d %H:%M:%S.%f") for at in re.findall(r"(\S+ \S+) \[INF\] " + message, log)]
+
+    election = min(times_of("Self is new JetStream cluster metadata leader")) - max(times_of("Server is ready"))
+    print("the first election took %.2f s" % max(0, election.total_seconds()), flush=True)
+    return max(GAP_S, election.total_seconds() + GROWING_S)
+
+
 def one_becomes_three(cluster):
     """One server becomes three."""
     for peer in cluster.peers[1:3]:
         peer.start("--messages")
     cluster.wait_alive(60)
     told = set()
-    with cluster.load.watched("growing", GAP_S), begun(cluster, "messages", "grow", os.path.join(cluster.folder, "copy")) as grow:
+    with (cluster.load.watched("growing", lambda: growing_limit_s(cluster)),
+          begun(cluster, "messages", "grow", os.path.join(cluster.folder, "copy")) as grow):
         while grow.poll() is None:
             told.add(cluster.kith("send", "load", "1000000000", addr=cluster.peers[1].socket, check=False).stderr)
         if grow.returncode:

@@ -26,6 +26,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#define ELECTION_US    (10 * KITH_SEC) /* nats-server repeats a failed vote after 4 to 9 s. */
+#define PROBE_EVERY_US (100 * KITH_MS)
+#define PROBE_TOKEN    UINT64_MAX /* No later request mistakes a late response for its own. */
+
 const char *grow_path(struct buf *ret, const struct grow *g, const char *name, const char *end)
 {
     buf_reset(ret);
@@ -334,6 +338,20 @@ static int change_helpers(struct grow *g, enum command_kind kind)
     return status;
 }
 
+/* New servers drop requests until they have elected a leader, and a dropped request would wait for its timeout while
+ * publishers are refused. So this asks often, and any response or error ends it. Later requests report errors. */
+static void wait_for_election(struct grow *g)
+{
+    struct nats_message probe = {.subject = bytes_str("$JS.API.STREAM.NAMES")};
+    kith_time until_us = clock_now_us() + ELECTION_US;
+    struct nats_frame response;
+
+    do
+        nats_post(g->bus.nats, probe, PROBE_TOKEN);
+    while (nats_next(g->bus.nats, &response, clock_now_us() + PROBE_EVERY_US) == NATS_TIMEOUT &&
+           clock_now_us() < until_us);
+}
+
 /* From one server with all streams to three without any. */
 static int empty_and_convert(struct grow *g)
 {
@@ -351,6 +369,8 @@ static int empty_and_convert(struct grow *g)
         status = bus_open(&g->bus, g->conn);
     if (status == KITH_DONE && !nats_server(g->bus.nats)->clustered)
         return kith_failed("a server still runs standalone: see `kith why " BUS_SERVICE "`");
+    if (status == KITH_DONE)
+        wait_for_election(g);
     return status;
 }
 
