@@ -220,9 +220,10 @@ void sessions_delete_row(struct key_store *store, struct context *c, struct turn
     buf_deinit(&key);
 }
 
-/* While another host has a row for the session, this host's row is marked as ended instead of being deleted. */
+/* While another host has a row for the session, this host's row is marked as ended instead of being deleted. The
+ * client may have renewed at that host, so after an expiry the voters must wait for those renewals (renewals.h). */
 static void end_own_session(struct key_store *store, struct context *c, struct turn *t,
-                            const struct ulid *id)
+                            const struct ulid *id, bool expired)
 {
     struct session_group g = session_index_find(&store->sessions.index, id, &c->self);
     struct buf key = key_of(&c->self, id);
@@ -235,6 +236,7 @@ static void end_own_session(struct key_store *store, struct context *c, struct t
     if (others && own && session_row_decode(&row, own->value, &mem, &err) == 0 &&
         row.takeovers >= g.winner->moves) {
         row.ended = true;
+        row.expired = expired;
         (void)sessions_write(store, c, t, id, &row);
     } else {
         sessions_delete_row(store, c, t, id);
@@ -257,7 +259,7 @@ static void end_host_bound_sessions(struct key_store *store, struct context *c, 
         struct wire_error err;
 
         if (row && session_row_decode(&value, row->value, &mem, &err) == 0 && !value.survives_host)
-            end_own_session(store, c, t, &id);
+            end_own_session(store, c, t, &id, /* expired= */ false);
         arena_deinit(&mem);
         buf_deinit(&key);
     }
@@ -283,7 +285,7 @@ kith_time sessions_reconcile(struct key_store *store, struct context *c, struct 
         if (s->timers[i].at_us > t->now_us)
             at_us = kith_time_min(at_us, s->timers[i].at_us);
         else
-            end_own_session(store, c, t, &id);
+            end_own_session(store, c, t, &id, /* expired= */ true);
     }
     return at_us;
 }
@@ -436,7 +438,7 @@ void sessions_end(struct key_store *store, struct context *c, struct turn *t,
         fail_request(t, in, forwarded, FAIL_CODE_BAD_REQUEST,
                      arena_printf(&mem, "%s: %s", err.field, err.why));
     } else if (find_or_forward(store, c, t, in, forwarded, &request.id, &row, &mem)) {
-        end_own_session(store, c, t, &request.id);
+        end_own_session(store, c, t, &request.id, /* expired= */ false);
         sessions_reply(store, c, t, in, forwarded, &request.id, &row);
     }
     arena_deinit(&mem);

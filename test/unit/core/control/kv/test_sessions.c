@@ -584,6 +584,37 @@ static void drop_traffic_of(struct world *w, unsigned node, bool dropped)
         w->nodes[k].cut_from[node] = w->nodes[node].cut_from[k] = dropped && k != node;
 }
 
+/* An isolated host takes the session over, but its client goes on renewing at the original host. */
+static void a_lock_outlasts_the_expiry_of_an_unconfirmed_takeover(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct session_row row = {.ttl_ms = 8000, .survives_host = true};
+    struct ulid a = open_session(w, 0, &row);
+    struct node *n = &w->nodes[1];
+
+    assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
+    world_pass(w, KITH_SEC);
+    drop_traffic_of(w, 1, true);
+    struct turn t = world_begin(n);
+
+    row.takeovers = 1;
+    row.previous_node = w->nodes[0].id;
+    assert_int_equal(sessions_write(&n->control->kv, &n->control->context, &t, &a, &row), 0);
+    world_finish(n, &t);
+    for (int i = 0; i < 2; i++) {
+        world_pass(w, 5 * KITH_SEC);
+        assert_true(renew(w, 0, &a));
+    }
+    world_heal(w, 0, 1);
+    world_heal(w, 1, 2);
+    world_pass(w, 7900 * KITH_MS);
+    assert_false(renew(w, 0, &a));
+    assert_false(is_free(w, 0) || is_free(w, 1) || is_free(w, 2));
+    world_until(w, is_free(w, 2) && !any_rows(w), 3 * KITH_SEC);
+    world_free(w);
+}
+
 static void a_host_that_missed_the_end_cannot_revive_a_session(void **state)
 {
     (void)state;
@@ -680,6 +711,7 @@ int main(void)
         cmocka_unit_test(transaction_is_atomic),
         cmocka_unit_test(a_renewal_needs_the_voters),
         cmocka_unit_test(a_lock_outlasts_a_mistaken_expiry),
+        cmocka_unit_test(a_lock_outlasts_the_expiry_of_an_unconfirmed_takeover),
         cmocka_unit_test(a_delete_wins_over_an_earlier_write_that_it_did_not_see),
         cmocka_unit_test(a_session_stays_ended_when_the_host_that_ended_it_is_forgotten),
         cmocka_unit_test(a_host_that_missed_the_end_cannot_revive_a_session),
