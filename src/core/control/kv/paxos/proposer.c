@@ -140,6 +140,8 @@ static void start_round(struct key_store *store, struct context *c, struct turn 
     p->phase = phase;
     p->correlation++;
     proposer_poll_begin(p, c, t, request);
+    if (p->changes_voters && p->voter_set && phase == PROPOSER_PREPARE)
+        p->min_responses = store->reconfig.min_responses;
     p->deadline_us = t->now_us + (p->changes_voters ? VOTER_RECONFIG_TIMEOUT : PROPOSER_TIMEOUT);
     buf_reset(&p->request);
     paxos_request_encode(&p->request, request);
@@ -212,6 +214,11 @@ static bool is_last_value_committed(const struct proposer *p)
     return own || p->accepted_commits >= proposer_quorum_size(p) || p->records_n == 0;
 }
 
+static bool is_first_set(const struct proposer *p)
+{
+    return p->changes_voters && !p->voter_set;
+}
+
 /* Computes the value to propose in p->records. Returns false if there is nothing to write. */
 static bool choose_value(struct key_store *store, struct context *c, struct turn *t)
 {
@@ -223,7 +230,7 @@ static bool choose_value(struct key_store *store, struct context *c, struct turn
         return proposer_evaluate_batch(store, c, t);
     p->records = arena_array(&p->mem, 1, sizeof(*p->records));
     p->records_n = voter_reconfig_encode_set(
-        store, c, t, p->digests, p->min_responses ? p->min_responses : proposer_quorum_size(p),
+        store, c, t, p->digests, is_first_set(p) ? p->min_responses : proposer_quorum_size(p),
         &p->mem, &p->records[0]);
     return p->records_n > 0;
 }
@@ -379,8 +386,8 @@ static void apply_response(struct key_store *store, struct context *c, struct tu
         return;
     }
     p->acks_n++;
-    p->members_differ = p->members_differ ||
-                        (p->min_responses && response->members != quorum_of(&c->catalog).total);
+    p->members_differ =
+        p->members_differ || (is_first_set(p) && response->members != quorum_of(&c->catalog).total);
     if (p->phase == PROPOSER_PREPARE)
         apply_promise(p, t, response);
 }
@@ -410,6 +417,8 @@ static void handle_timeout(struct key_store *store, struct context *c, struct tu
     assert(p->phase != PROPOSER_IDLE);
     switch (p->phase) {
     case PROPOSER_PREPARE:
+        if (p->changes_voters && p->acks_n >= proposer_quorum_size(p))
+            store->reconfig.paused_until_us = t->now_us + VOTER_RECONFIG_PAUSE;
         p->failed_requests += p->batch_n;
         fail_all(t, p->batch, &p->batch_n, FAIL_CODE_NO_MAJORITY,
                  quorum_describe(&mem, &c->catalog,

@@ -77,7 +77,7 @@ struct proposer {                           /* valid and idle when zeroed */
     uint32_t polled_n, acks_n, refused_n, voters_n;
     uint64_t voter_set;     /* stamp of the voter set that this phase uses; 0: there is none */
     bool changes_voters;    /* the value being decided is the next voter set */
-    uint32_t min_responses; /* for the first voter set: all live members; otherwise 0 */
+    uint32_t min_responses; /* besides a majority, for a voter set (voter_reconfig.h); else 0 */
     bool members_differ;    /* for the first voter set: a responder has another member count */
     struct digest_matches *digests; /* in mem */
     struct ballot accepted;         /* the highest accepted ballot in the prepare responses */

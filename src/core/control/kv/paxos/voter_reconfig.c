@@ -78,13 +78,19 @@ static struct down_voters count_down_voters(const struct context *c, const struc
     return ret;
 }
 
-/* Returns a live non-voter that can be added now, or NULL. Lowers *at_us to when one may qualify. */
-static const struct member *find_candidate(const struct context *c, const struct turn *t,
-                                           const struct voters *set, kith_time down_limit_us,
-                                           kith_time *at_us)
+struct candidate {
+    const struct member *member; /* NULL: none */
+    uint32_t min_responses;      /* voters that must respond; 0: a majority is enough */
+};
+
+/* Returns a live non-voter that can be added now. Lowers *at_us to when one may qualify. */
+static struct candidate find_candidate(const struct context *c, const struct turn *t,
+                                       const struct voters *set, kith_time down_limit_us,
+                                       kith_time *at_us)
 {
     /* In a set of one, the existing voter is never a majority of the enlarged set, so it needs an exception. */
-    bool immediately = set->n == 1 || quorum_of(&c->catalog).alive >= (set->n + 1) / 2 + 1;
+    uint32_t needed = set->n == 1 ? 0 : (set->n + 1) / 2 + 1;
+    bool immediately = quorum_of(&c->catalog).alive >= needed;
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
@@ -94,10 +100,10 @@ static const struct member *find_candidate(const struct context *c, const struct
             m->row->feature_level < FEATURE_VOTERS || voters_find(set, &m->id) < set->n)
             continue;
         if (immediately || left_us <= 0)
-            return m;
+            return (struct candidate){.member = m, .min_responses = left_us > 0 ? needed : 0};
         *at_us = kith_time_min(*at_us, t->now_us + left_us);
     }
-    return NULL;
+    return (struct candidate){0};
 }
 
 static bool is_resigning(const struct context *c, const struct ulid *node)
@@ -121,10 +127,12 @@ static uint32_t find_departed_voter(const struct context *c, const struct voters
     return resigning;
 }
 
-/* Computes the current set with one voter added or removed; n 0: no change. */
-static void plan_next_set(const struct context *c, const struct turn *t, kith_time down_limit_us,
-                          struct voters *ret, kith_time *at_us)
+/* Computes v->next: the current set with one voter added or removed. */
+static void plan_next_set(struct voter_reconfig *v, const struct context *c, const struct turn *t)
 {
+    kith_time down_limit_us = v->down_limit_us ? v->down_limit_us : VOTER_DOWN_LIMIT;
+    struct voters *ret = &v->next;
+
     ret->n = c->catalog.voters.n;
     memcpy(ret->list, c->catalog.voters.list, ret->n * sizeof(*ret->list));
     uint32_t gone = find_departed_voter(c, ret);
@@ -134,16 +142,18 @@ static void plan_next_set(const struct context *c, const struct turn *t, kith_ti
         return;
     }
     struct down_voters down = count_down_voters(c, t, ret, down_limit_us);
-    const struct member *m = find_candidate(c, t, ret, down_limit_us, &down.at_us);
+    struct candidate candidate = find_candidate(c, t, ret, down_limit_us, &down.at_us);
+    const struct member *m = candidate.member;
     bool full = ret->n == VOTERS_MAX;
 
     if (m && !full) {
         ret->list[ret->n++] = voter_from_member(m);
+        v->min_responses = candidate.min_responses;
     } else if (down.n > 0 && (down.n > 1 || ret->n % 2 == 0 || (m && full))) {
         ret->list[down.longest] = ret->list[--ret->n];
     } else {
         ret->n = 0;
-        *at_us = down.at_us;
+        v->replan_at_us = down.at_us;
     }
 }
 
@@ -169,13 +179,15 @@ bool voter_reconfig_is_due(struct key_store *store, struct context *c, struct tu
         v->up_to_date = true;
         v->replan_at_us = KITH_NEVER;
         v->next = (struct voters){.version = c->catalog.voters.version};
+        v->min_responses = 0;
         if (!should_propose(c, t))
             return false;
         if (c->catalog.voters.version)
-            plan_next_set(c, t, v->down_limit_us ? v->down_limit_us : VOTER_DOWN_LIMIT, &v->next,
-                          &v->replan_at_us);
+            plan_next_set(v, c, t);
         else
             plan_first_set(c, &v->next);
+        if (v->min_responses && t->now_us < v->paused_until_us)
+            v->replan_at_us = v->paused_until_us;
     }
     *at_us = kith_time_min(*at_us, v->replan_at_us);
     if (v->next.n == 0 || v->replan_at_us != KITH_NEVER)

@@ -9,8 +9,9 @@
  *
  *     remove   a voter that was forgotten or lost its data, since it can never vote again
  *     remove   a voter that resigns (`kith host leave`), unless it is the last one. A shutdown is not a resignation
- *     add      a live host that has no vote, up to VOTERS_MAX. Immediately, if the others would still be a majority
- *              without it or the set has one voter; else after it has been alive for VOTER_DOWN_LIMIT
+ *     add      a live host that has no vote, up to VOTERS_MAX. Immediately, if the voters that respond to the prepare
+ *              would be a majority without it, or the set has one voter; else after it has been alive for
+ *              VOTER_DOWN_LIMIT. To count as alive is not enough: lost hosts do, for some seconds after a partition
  *     remove   a voter that has been down for VOTER_DOWN_LIMIT, if the cluster can then lose one more host: two of an
  *              odd set, or one of an even set. So one dead voter of three, or of two, stays and helps when it returns
  *
@@ -52,6 +53,8 @@
 #define VOTER_RECONFIG_RETRY (500 * KITH_MS) /* after a change could not be decided */
 /* For each round of a change; short, since requests wait meanwhile. */
 #define VOTER_RECONFIG_TIMEOUT (1 * KITH_SEC)
+/* After too few voters have responded to add a host immediately. The others can decide requests meanwhile. */
+#define VOTER_RECONFIG_PAUSE (5 * KITH_SEC)
 /* `kith host leave` waits at most this long to be removed */
 #define VOTER_RESIGN_TIMEOUT (10 * KITH_SEC)
 
@@ -64,7 +67,9 @@ struct voter_reconfig {      /* valid when zeroed */
     bool up_to_date;         /* no member has changed since `next` was computed */
     kith_time replan_at_us;  /* when to recompute `next`; KITH_NEVER: it can be proposed now */
     struct voters next;      /* the desired successor of the set with this stamp; n 0: no change */
-    uint64_t in_sync_set;    /* stamp of the set that `in_sync` refers to */
+    uint32_t min_responses;  /* to the prepare for `next`; 0: a majority is enough */
+    kith_time paused_until_us; /* no change with `min_responses` is tried before */
+    uint64_t in_sync_set;      /* stamp of the set that `in_sync` refers to */
     bool in_sync[STATE_DIGESTS];
     enum first_start_stage stage; /* as of the last check */
     bool resigning;               /* the daemon must not exit yet */

@@ -1,5 +1,6 @@
 #include "core/control/kv/paxos/voter_reconfig.h"
 
+#include "core/control/kv/kv_server.h"
 #include "world.h"
 
 #include <string.h>
@@ -127,6 +128,34 @@ static void short_lived_hosts_do_not_break_the_quorum(void **state)
     }
     world_pass(w, 2 * VOTER_DOWN_LIMIT);
     assert_true(all_have(w, 3) && has_vote(w, 0, 0) && has_vote(w, 0, 1) && has_vote(w, 0, 2));
+    world_free(w);
+}
+
+/* After a partition, lost hosts count as alive for some seconds. With a fourth voter, two would be no majority. */
+static void no_voter_is_added_while_one_of_three_only_seems_alive(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    world_until(w, all_have(w, 3), 1 * KITH_SEC);
+    unsigned proposer = 0;
+
+    while (!kv_server_is_proposer(&w->nodes[proposer].control->context))
+        proposer++;
+    unsigned silent = (proposer + 1) % 3;
+
+    cut(w, silent, proposer, true);
+    cut(w, silent, (proposer + 2) % 3, true);
+    world_join(w);
+    for (char key[] = "a"; key[0] <= 't'; key[0]++) { /* the attempts do not starve requests */
+        assert_true(decides(w, proposer, key));
+        world_pass(w, 700 * KITH_MS);
+    }
+    assert_int_equal(set_at(w, proposer)->n, 3);
+
+    world_heal(w, silent, proposer);
+    world_heal(w, silent, (proposer + 2) % 3);
+    world_until(w, all_have(w, 4), VOTER_RECONFIG_PAUSE + 2 * KITH_SEC);
     world_free(w);
 }
 
@@ -431,6 +460,7 @@ int main(void)
         cmocka_unit_test(unadmitted_host_has_no_vote),
         cmocka_unit_test(replaced_hosts_lose_their_votes),
         cmocka_unit_test(short_lived_hosts_do_not_break_the_quorum),
+        cmocka_unit_test(no_voter_is_added_while_one_of_three_only_seems_alive),
         cmocka_unit_test(one_of_three_keeps_its_vote),
         cmocka_unit_test(sole_survivor_of_two_voters_decides_nothing),
         cmocka_unit_test(departed_voter_is_not_waited_for),
