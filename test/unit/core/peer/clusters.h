@@ -19,7 +19,7 @@ struct cluster {
     struct sign_pair issuer;
     struct sign_pair sign;
     struct curve_pair curve;
-    char name[8], host[16], gate[32];
+    char name[8], host[24], gate[32];
     struct buf token;
     bool open;              /* other clusters may connect */
     unsigned ways;          /* other clusters to which calls are handed on */
