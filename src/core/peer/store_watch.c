@@ -20,6 +20,7 @@ void store_watch_on_failed(struct store_watch *w, struct turn *t, bool is_io_err
     w->has_io_error = is_io_error;
     w->retry_at_us = t->now_us + STORE_WATCH_RETRY;
     w->retry_pending = true;
+    w->retry_token = state_token(t->state);
 }
 
 /* Counts samples, not time: after the whole process was paused, a write may be complete although its event has not
@@ -35,10 +36,17 @@ void store_watch_on_sample(struct store_watch *w, struct turn *t)
     w->refusing = true;
 }
 
+/* Failed batches stay in the backlog until a later one is stored, but the disk no longer works on them. */
+static bool is_far_behind(const struct store_watch *w, const struct turn *t)
+{
+    return state_store_backlog(t->state) > STORE_WATCH_BACKLOG_MAX &&
+           state_token(t->state) - w->retry_token >= STORE_WATCH_BACKLOG_MAX;
+}
+
 bool store_watch_may_store(struct store_watch *w, const struct turn *t)
 {
     w->retry_pending = t->now_us < w->retry_at_us;
-    return !w->retry_pending && state_store_backlog(t->state) <= STORE_WATCH_BACKLOG_MAX;
+    return !w->retry_pending && !is_far_behind(w, t);
 }
 
 kith_time store_watch_deadline(const struct store_watch *w)

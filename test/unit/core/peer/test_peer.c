@@ -1,6 +1,7 @@
 /* Behaviour of the whole state machine that belongs to no single part, such as its deadline and its first event. */
 #include "core/peer/peer.h"
 
+#include "core/peer/store_watch.h"
 #include "core/state/hash.h"
 #include "core/state/restore.h"
 #include "core/state/state.h"
@@ -470,6 +471,49 @@ static void writes_to_a_stalled_disk_are_bounded(void **state)
     effects_deinit(&out);
 }
 
+/* Fails the batch, and returns the token of its retry. */
+static uint64_t fail_until_retry(struct peer *p, kith_time *at_us, uint64_t token,
+                                 struct effects *out)
+{
+    struct event failed = {
+        .kind = EVENT_STORE_FAILED, .now_us = *at_us, .wall_us = WALL + *at_us, .token = token};
+    effects_reset(out);
+    assert_int_equal(peer_step(p, &failed, out), 0);
+    *at_us += 2 * KITH_SEC;
+    struct event later = {.kind = EVENT_TIME, .now_us = *at_us, .wall_us = WALL + *at_us};
+    effects_reset(out);
+    assert_int_equal(peer_step(p, &later, out), 0);
+    assert_true(writes_of(out, &token) > 0);
+    return token;
+}
+
+/* Failed batches must not count towards the limit of a stalled disk, or none would be tried again. */
+static void writes_resume_after_many_failed_batches(void **state)
+{
+    (void)state;
+    for (int stalls_first = 0; stalls_first < 2; stalls_first++) {
+        struct effects out = {0};
+        uint64_t token = 0;
+        struct peer *p = start((struct bytes){0}, &out);
+        kith_time at_us = KITH_SEC;
+        run(p, at_us, &out);
+        register_again(p, at_us, &out);
+        assert_true(writes_of(&out, &token) > 0);
+        for (int i = 0; stalls_first && i < 2 * STORE_WATCH_BACKLOG_MAX; i++)
+            register_again(p, at_us, &out);
+        for (int i = 0; i < (stalls_first ? 1 : 2 * STORE_WATCH_BACKLOG_MAX); i++)
+            token = fail_until_retry(p, &at_us, token, &out);
+        store_all(p, at_us, token, &out);
+        register_again(p, at_us, &out);
+        assert_int_equal(count_of(&out, EFFECT_REPLY), 0); /* not refused */
+        assert_true(writes_of(&out, &token) > 0);
+        store_all(p, at_us, token, &out);
+        assert_int_equal(count_of(&out, EFFECT_REPLY), 1);
+        peer_free(p);
+        effects_deinit(&out);
+    }
+}
+
 static void stalled_disk_is_reported(void **state)
 {
     struct effects out = {0};
@@ -685,6 +729,7 @@ int main(void)
         cmocka_unit_test(slow_start_makes_no_probe_late),
         cmocka_unit_test(a_burst_costs_one_batch),
         cmocka_unit_test(writes_to_a_stalled_disk_are_bounded),
+        cmocka_unit_test(writes_resume_after_many_failed_batches),
         cmocka_unit_test(stalled_disk_is_reported),
         cmocka_unit_test(failing_disk_causes_no_busy_loop),
         cmocka_unit_test(members_have_streams_as_long_as_they_live),
