@@ -74,9 +74,16 @@ def remove_realm(world: World) -> None:
     require(world.has_realm)
     settle(world, "remove-realm")
     world.has_realm = False
-    for via in (world.entry(), world.remote[0]):
-        run_or_break(world, via, "standby rm", STACK)
+    stores = world.running("db") + world.running("worker")
+    output = run_or_break(world, world.entry(), "standby rm", STACK).output
+    run_or_break(world, world.remote[0], "standby rm", STACK)
     remove_stack(world, world.remote)
+    restarts = not world.project.has_copy("db")
+    demand(world, "no-effect", "remove-realm", f"its notice of a restart is wrong: {output}" * (("restart once" in output) != restarts))
+    if restarts:  # later steps must not be blamed for it
+        demand(world, "no-effect", "remove-realm",
+               persists(lambda: [f"{c.role} has not left the pool" for c in stores if c in world.running()]))
+        converge(world)
 
 
 def remove_second_cluster(world: World) -> None:

@@ -185,6 +185,30 @@ static uint32_t choose_interval_ms(const struct context *c, const struct put_rea
     return members_feature_level(c->catalog.members) >= FEATURE_REPLICAS ? REPLICA_INTERVAL_MS : 0;
 }
 
+/* Appends a notice if data are in the pool only for the standby cluster, and `next` no longer copies them.
+ * `next` is NULL if the realm is removed. */
+static const char *describe_end(const struct context *c, const struct turn *t, struct bytes name,
+                                const struct realm_row *next, const char *text, struct arena *mem)
+{
+    unsigned copied = service_data_kinds(DATA_OPERATION_STANDBY_CLUSTER, DATA_INCLUDED);
+    const struct service *s;
+    struct realm now;
+
+    if (!realm_rows_find(t->state, name, &now, mem) || !realm_is_active_here(&now.row))
+        return text;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        bool leaves = s->has_row && s->replicated && realm_has_service(&now.row, s->row.name) &&
+                      !(next && next->interval_ms && realm_has_service(next, s->row.name));
+        const struct service_spec *spec = leaves ? target_spec(&c->catalog, s) : NULL;
+
+        if (spec && !spec->copies && service_data_has(spec, copied))
+            return arena_printf(
+                mem, "%s; services with data restart once, when those leave the pool", text);
+    }
+    return text;
+}
+
 static const char *describe_start(const struct context *c, const struct realm_row *r,
                                   struct arena *mem)
 {
@@ -272,7 +296,9 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
             realm.row.auto_failover && bytes_equal(realm.row.arbiter, request.arbiter);
         realm.row.quorum_lost = realm.row.quorum_lost && realm.row.auto_failover;
         realm.row.arbiter = request.arbiter;
-        store_and_reply(c, t, in, &realm, describe_start(c, &realm.row, &mem));
+        store_and_reply(
+            c, t, in, &realm,
+            describe_end(c, t, realm.name, &realm.row, describe_start(c, &realm.row, &mem), &mem));
     }
     arena_deinit(&mem);
 }
@@ -289,11 +315,12 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
         reply_malformed(t, in, &err);
     } else if (find_or_fail(t, in, request.name, &realm, &mem)) {
         bool is_active = realm_is_active_here(&realm.row);
+        const char *text =
+            is_active
+                ? "replication has stopped; the services stay here"
+                : "replication has stopped; the copy is still here, and its services are stopped";
         struct done msg = {
-            .text = bytes_str(
-                is_active
-                    ? "replication has stopped; everything here keeps running"
-                    : "replication has stopped; the copy is still here, and its services are stopped")};
+            .text = bytes_str(describe_end(c, t, realm.name, /* next= */ NULL, text, &mem))};
 
         if (!is_active)
             realms_stop_leaving(c, t, &realm.row, &(struct realm_row){0}, &mem);
