@@ -1,6 +1,7 @@
 #include "core/control/placement/data_risks.h"
 
 #include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/placement/backup_scope.h"
 #include "lib/base/rehearsal_names.h"
@@ -98,11 +99,14 @@ static struct volume_risk assess_volume(const struct catalog *c, const struct tu
     return risk;
 }
 
-/* `kith volume move --empty` has replaced it, so the operator knows that its host is down. */
+/* `--empty` or `--lost` has replaced it, so the operator knows that its host is down or has lost the data. */
 static bool is_abandoned(const struct catalog *c, const struct volume *v, struct volume_use use,
                          struct arena *mem)
 {
-    return !node_is_alive(c, &v->home) && !use.mounted && strstr(arena_str(mem, v->name), ".old-");
+    if (use.mounted)
+        return false;
+    return node_is_alive(c, &v->home) ? inventory_is_abandoned(c, v)
+                                      : strstr(arena_str(mem, v->name), ".old-") != NULL;
 }
 
 uint32_t data_risks_list_volumes(const struct volume_risk **ret, const struct catalog *c,
