@@ -19,10 +19,9 @@
 struct store_watch {       /* valid when zeroed: healthy */
     kith_time retry_at_us; /* after a failure, no batch is issued before this time */
     bool retry_pending;
-    uint64_t
-        retry_token;   /* of the first batch after the last failure, which ended all earlier ones */
-    bool refusing;     /* requests for changes are refused */
-    bool has_io_error; /* the last batch failed, and not for lack of space */
+    uint64_t retry_token;     /* of the first batch after the last failure */
+    bool refusing;            /* requests for changes are refused */
+    bool has_io_error;        /* the last batch failed, and not for lack of space */
     unsigned stalled_samples; /* samples without progress while batches are outstanding */
 };
 

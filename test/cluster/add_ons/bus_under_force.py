@@ -323,7 +323,7 @@ def one_becomes_three(cluster):
     cluster.wait_alive(60)
     told = set()
     with (cluster.load.watched("growing", lambda: growing_limit_s(cluster)),
-          begun(cluster, "messages", "grow", os.path.join(cluster.folder, "copy")) as grow):
+          begun(cluster, "bus", "grow", os.path.join(cluster.folder, "copy")) as grow):
         while grow.poll() is None:
             told.add(cluster.kith("send", "load", "1000000000", addr=cluster.peers[1].socket, check=False).stderr)
         if grow.returncode:
