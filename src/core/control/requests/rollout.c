@@ -124,7 +124,7 @@ static void print_instances(struct buf *out, const struct scheduler *scheduler,
     else if (progress_is_last_healthy(p) && !p->next_to_update->being_replaced)
         buf_str(
             out,
-            "; the last healthy instance does not stop for an untested version: free capacity for another instance, or scale to 1");
+            "; the last healthy instance keeps running until another one is healthy, or you scale to 1");
     if (p->next_to_update)
         print_needs(out, c, t, s);
     if (p->unhealthy_new && members_feature_level(c->catalog.members) < FEATURE_VERSIONS)

@@ -667,6 +667,28 @@ static void test_the_last_healthy_one_waits_for_a_healthy_version(void **state)
     world_free(w);
 }
 
+/* A slot can lack an instance for many reasons, so only the text about that slot may give advice on capacity. */
+static void test_the_wait_for_a_second_instance_blames_no_shortage(void **state)
+{
+    struct service_spec spec = world_mode("api", 2, "one");
+    struct world *w = world_new(1);
+
+    (void)state;
+    spec.distinct_hosts = true;
+    world_apply(w, 0, &spec, 1);
+    world_run(w, 20 * KITH_SEC);
+    apply_mode(w, &spec, "two");
+    world_run(w, 20 * KITH_SEC);
+    const struct rollout *r =
+        world_question(w, 0, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str("api")});
+    const char *reason = arena_str(&w->kept, r->waiting_for);
+
+    assert_non_null(strstr(reason, "add a host"));
+    assert_non_null(strstr(reason, "the last healthy instance keeps running"));
+    assert_null(strstr(reason, "capacity"));
+    world_free(w);
+}
+
 /* The seconds from a new version to the first stop signal, when requests take so long. */
 static kith_time seconds_to_signal(enum update_order order, kith_time busy_s)
 {
@@ -724,6 +746,7 @@ int main(void)
         cmocka_unit_test(test_a_site_has_to_keep_listening_on_its_port),
         cmocka_unit_test(test_a_version_with_a_wrong_port_is_rolled_back),
         cmocka_unit_test(test_the_last_healthy_one_waits_for_a_healthy_version),
+        cmocka_unit_test(test_the_wait_for_a_second_instance_blames_no_shortage),
         cmocka_unit_test(test_requests_are_waited_for_up_to_the_grace_period),
     };
 
