@@ -4,7 +4,7 @@
 By default they look only at sources that one of the last 50 commits changed, or that are not committed yet.
 With --deep they look at all, and clang-tidy's analyzer follows six times as many paths through a function.
 A file that was clean is looked at again only when it, a header that it includes, or the configuration changed;
-what is known is kept in build/.static/.
+what is known is kept in build/.static/, also if a run with --deep is interrupted.
 """
 import argparse
 import concurrent.futures
@@ -110,6 +110,12 @@ def known_clean(path):
         return {}
 
 
+def remember(path, clean):
+    with open(path + ".new", "w", encoding="utf-8") as file:
+        json.dump(clean, file, indent=1, sort_keys=True)
+    os.replace(path + ".new", path)
+
+
 def check(root, build, deep):
     path = os.path.join(build, ".static", "clean-deep.json" if deep else "clean.json")
     os.makedirs(os.path.dirname(path), exist_ok=True)
@@ -123,11 +129,13 @@ def check(root, build, deep):
             problems.append(said.strip())
             continue
         tidy_ones.append(source)
+        if deep:  # cppcheck gets all sources anyway, so an interrupted run of hours can continue here
+            clean[source] = prints[source]
+            remember(path, clean)
     words = cppcheck(root, build, sorted(prints) if deep else tidy_ones) if deep or tidy_ones else ""
     if not words:
         clean.update((source, prints[source]) for source in tidy_ones)
-        with open(path, "w", encoding="utf-8") as file:
-            json.dump(clean, file, indent=1, sort_keys=True)
+        remember(path, clean)
     return problems + ([words.strip()] if words else [])
 
 
