@@ -259,18 +259,19 @@ static bool report_end(struct pool_set *s, const char *why, bool is_lost)
     return true;
 }
 
-static const char *describe_exit(const struct received *r)
+const char *sync_received_describe_exit(const char *errors, struct arena *mem)
 {
-    char *errors =
-        arena_str(&r->job->mem, rundir_read(r->directory, RECEIVED_ERRORS, &r->job->mem));
-    const char *fatal = strstr(errors, "FATAL:  ");
+    const char *cause = strstr(errors, "FATAL:  ");
 
     if (strstr(errors, "pg_hba.conf"))
         return "the server refuses its receiver: add `" POSTGRES_HBA_RULE "` to the hba_file";
-    if (fatal)
-        return arena_printf(&r->job->mem, "%.*s", (int)strcspn(fatal, "\n"), fatal);
-    errors[strcspn(errors, "\n")] = '\0';
-    return *errors ? errors : "its receiver was killed";
+    if (!cause) /* a notice about the incomplete segment can come first */
+        cause = strstr(errors, "pg_receivewal: error: ");
+    if (!cause)
+        cause = errors;
+    int length = (int)strcspn(cause, "\n");
+
+    return length ? arena_printf(mem, "%.*s", length, cause) : "its receiver was killed";
 }
 
 static bool await_receiver(struct pool_set *s)
@@ -283,7 +284,10 @@ static bool await_receiver(struct pool_set *s)
         return report_end(s, buf_cstr(&s->job->why), /* is_lost= */ true);
     if (!await_unlock(r.directory))
         return backup_job_fail(s->job, "cannot lock %s: %s", r.directory, strerror(errno));
-    return report_end(s, describe_exit(&r), /* is_lost= */ false);
+    struct arena *mem = &s->job->mem;
+    const char *errors = arena_str(mem, rundir_read(r.directory, RECEIVED_ERRORS, mem));
+
+    return report_end(s, sync_received_describe_exit(errors, mem), /* is_lost= */ false);
 }
 
 /* Without the relay, the previous home can acknowledge no further commit. */

@@ -31,6 +31,8 @@ bool sync_received_run(struct pool_set *s);
 bool sync_received_merge(struct pool_set *s, const char *copy);
 /* Ends the receivers of the set, and deletes their WAL. `except` may be NULL. */
 bool sync_received_discard(struct pool_set *s, const struct ulid *except);
+/* The reason why a receiver has ended, in one line, from its standard error. */
+const char *sync_received_describe_exit(const char *errors, struct arena *mem);
 
 /* For the receiver's leader. `view` is the directory through which the segments are written. */
 bool sync_received_record_process(const struct received *r);
