@@ -108,6 +108,7 @@ endforeach
 
 test('harness', find_program('/usr/bin/python3'), args: files('support/test_harness.py'), suite: 'unit')
 test('version', find_program('/usr/bin/python3'), args: files('support/test_version.py'), suite: 'unit')
+test('configure', find_program('/usr/bin/python3'), args: files('support/test_configure.py'), suite: 'unit')
 test('long_release', find_program('/usr/bin/python3'), args: files('support/test_release.py'), suite: 'unit', timeout: 600)
 test('operator', find_program('/usr/bin/python3'), args: files('operator/test_logic.py'), suite: 'unit')
 test('bench-page', find_program('/usr/bin/python3'), args: files('support/test_bench_page.py'), suite: 'unit')

@@ -43,12 +43,13 @@ configure() {
     # meson keeps the compiler and the language standard of its first run.
     configure_compiler=$(${CC:-cc} --version | head -n 1)
     if [ "$(cat "$configure_dir/.kith-compiler" 2>/dev/null)" != "$configure_compiler" ]; then
-        rm -rf "$configure_dir/build.ninja" "$configure_dir/meson-private"
+        rm -f "$configure_dir/build.ninja"
         printf '%s\n' "$configure_compiler" >"$configure_dir/.kith-compiler"
     fi
     (cd "$root" && find meson.build meson_options.txt src test proto \( -name '*.[ch]' -o -name 'meson*' -o -name '*.toml' \) 2>/dev/null |
         LC_ALL=C sort; printf '%s\n' "$@") >"$configure_list.new"
     if [ ! -f "$configure_dir/build.ninja" ]; then
+        rm -rf "$configure_dir/meson-private" # after an interrupted run, meson would call the directory configured
         run_quietly "$configure_dir.log" meson setup -Dwerror=true "$configure_dir" "$root" "$@"
     elif ! cmp -s "$configure_list" "$configure_list.new"; then
         run_quietly "$configure_dir.log" meson setup --reconfigure "$configure_dir" "$root" "$@"
