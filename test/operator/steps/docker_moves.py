@@ -187,6 +187,14 @@ class Wiki:
     def cut_off(self) -> None:
         partition(self.world, self.server.name)
 
+    def cut_off_during(self, group: int) -> None:
+        """A partition can take seconds to make, in which the command would get past the moment that is meant."""
+        os.killpg(group, signal.SIGSTOP)
+        try:
+            self.cut_off()
+        finally:
+            os.killpg(group, signal.SIGCONT)
+
     def await_failover(self, subject: str, acknowledged: set[int]) -> None:
         """Another server gets the volumes with these writes. Then the partition ends, and later writes may be lost."""
         def find_missing() -> str:
@@ -318,7 +326,7 @@ def partitioned_export(world: World, where: str) -> None:
     with run_wiki(world, "partitioned-export", where, copies=True) as wiki:
         acknowledged = set(wiki.visitor.acknowledged)
         wiki.import_project()
-        wiki.disturb("while Kith serves", lambda _: wiki.cut_off(), "export", str(wiki.directory / "exported"))
+        wiki.disturb("while Kith serves", wiki.cut_off_during, "export", str(wiki.directory / "exported"))
         demand(world, "two-writers", "export", f"Docker runs {wiki.in_docker()}" * bool(wiki.in_docker()))
         wiki.await_failover("export", acknowledged)
         wiki.demand_side("export", in_docker=False)
