@@ -229,15 +229,25 @@ static uint64_t estimate_loss_ms(const struct catalog *c, const struct turn *t,
     return copy_age_ms(copy, until_ms);
 }
 
+/* A home that has returned from its shutdown needs a majority for its lease, but its newer row may not have arrived. */
+static bool is_still_final(const struct catalog *c, const struct volume *v,
+                           const struct copy_snapshot *snapshot)
+{
+    const struct observed_lease *lease = copy_lease_of(c, &v->home);
+
+    return snapshot->final && !(lease && ulid_compare(&lease->row.run, &snapshot->id) > 0);
+}
+
 /* Whether the home's last snapshot has all its writes. A frozen writer may have continued since the row of a host that
  * can no longer send rows. */
 static bool has_last_pass(const struct catalog *c, const struct volume *v,
                           const struct copy_row *home)
 {
     return ulid_equal(&home->snapshot.generation, &v->pool.generation) && !home->thaw &&
-           (home->snapshot.final || (home->frozen_ms && home->snapshot.time_ms >= home->frozen_ms &&
-                                     node_is_alive(c, &v->home) &&
-                                     !stalled_nodes_has(&c->stalled_nodes, c->members, &v->home)));
+           (is_still_final(c, v, &home->snapshot) ||
+            (home->frozen_ms && home->snapshot.time_ms >= home->frozen_ms &&
+             node_is_alive(c, &v->home) &&
+             !stalled_nodes_has(&c->stalled_nodes, c->members, &v->home)));
 }
 
 struct lost_writes copy_status_loss_since(const struct turn *t, const struct copy_snapshot *copy)

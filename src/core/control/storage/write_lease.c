@@ -110,6 +110,7 @@ static void request_renewal(struct volume_ctx *w, const struct lease_row *last)
         w, &(struct lease_row){
                .node = w->context->self,
                .instance = lease->run_id,
+               .run = lease->run_id,
                .number = lease->request_seq,
                .fence = access->fencing_token > last->fence ? access->fencing_token : last->fence,
                .requested_us = t->boot_us,

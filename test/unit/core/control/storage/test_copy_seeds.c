@@ -286,9 +286,10 @@ static void test_rare_seeds(void **state)
         2876,      /* a data directory becomes a volume after its sibling's conversion has failed */
     };
     static const uint64_t with_disk_faults[] = {
-        576,   /* a restore resumes after a reboot, before the pool is open */
-        1015,  /* a former home overwrites the status of a restore */
-        1727,  /* a home with a failed disk resumes writing between renewals of its lease */
+        576,  /* a restore resumes after a reboot, before the pool is open */
+        1015, /* a former home overwrites the status of a restore */
+        1727, /* a home with a failed disk resumes writing between renewals of its lease */
+        1898, /* a home writes again after its shutdown, and the standby only knows its final snapshot */
         16541, /* a slot is placed on one host endlessly, because only its volume has failed over */
         17865, /* a former home overwrites the status of a restore that has resumed */
     };
