@@ -129,7 +129,7 @@ def check(root, build, deep):
             problems.append(said.strip())
             continue
         tidy_ones.append(source)
-        if deep:  # cppcheck gets all sources anyway, so an interrupted run of hours can continue here
+        if deep:  # cppcheck gets all sources anyway, so an interrupted run can continue here
             clean[source] = prints[source]
             remember(path, clean)
     words = cppcheck(root, build, sorted(prints) if deep else tidy_ones) if deep or tidy_ones else ""

@@ -229,7 +229,7 @@ def kith(cluster, *words, timeout=90):
     return cluster.running()[0].kith(*words, timeout=timeout)
 
 
-def begun(cluster, *words):
+def start_command(cluster, *words):
     return subprocess.Popen([cluster.program("kith"), "-a", cluster.running()[0].socket, *words], stdout=subprocess.PIPE, text=True,
                             env={**os.environ, "KITH_DIR": cluster.operator})
 
@@ -323,7 +323,7 @@ def one_becomes_three(cluster):
     cluster.wait_alive(60)
     told = set()
     with (cluster.load.watched("growing", lambda: growing_limit_s(cluster)),
-          begun(cluster, "bus", "grow", os.path.join(cluster.folder, "copy")) as grow):
+          start_command(cluster, "bus", "grow", os.path.join(cluster.folder, "copy")) as grow):
         while grow.poll() is None:
             told.add(cluster.kith("send", "load", "1000000000", addr=cluster.peers[1].socket, check=False).stderr)
         if grow.returncode:
@@ -419,11 +419,11 @@ def clients_change_their_server(cluster):
     graph = written(cluster, "graph.json", '{"calls": [{"id": "a", "call": "slow.echo", "with": 3}]}')
     helpers = [wait(name, lambda name=name: instances(cluster, name), 60)[0]["pid"] for name in ("kith-bus", "kith-rules")]
     for words, says in ((["call", "slow.echo", "2"], "2\n"), (["call", "many", graph], '"a": 3')):
-        with begun(cluster, *words, "--timeout", "90s") as caller:
+        with start_command(cluster, *words, "--timeout", "90s") as caller:
             os.kill(server_of(cluster, caller.pid), signal.SIGKILL)
             expect_in("the result of a pure call", says, caller.communicate(timeout=120)[0])
         whole_again(cluster)
-    with begun(cluster, "rule", "test", rule) as trial:
+    with start_command(cluster, "rule", "test", rule) as trial:
         first = trial.stdout.readline()  # it waits until more is read
         os.kill(server_of(cluster, trial.pid), signal.SIGKILL)
         found = [json.loads(line.split(" ", 1)[1])["n"] for line in [first, *trial.stdout]]
