@@ -62,6 +62,22 @@ def two_hosts_take_one_command():
         expect_commits(bank, 2)
 
 
+def a_promotion_after_a_shutdown_is_reported_until_the_host_returns():
+    """Without a lease, the standby cannot know that the host has stayed off. Its return proves that nothing is lost."""
+    with CopyCluster(2) as cluster:
+        bank, first = start(cluster, data=COPIES), cluster.peers[0]
+        cluster.await_protected("db", "manual")
+        first.shut_down()
+        cluster.run("volume", "promote", "db", "--force", "--wait")
+        expect("seconds of lost commits", bank.handover(2)[0], 0)
+        expect_in("the note", "may have run again", cluster.await_volume("db", "an incident", lambda v: v["lost_writes"])["note"])
+        first.start()
+        cluster.wait_alive(60)
+        cluster.await_volume("db", "the end of the incident", lambda v: v["host"] == "h2" and not v["lost_writes"])
+        cluster.await_protected("db", "manual")
+        expect("retained writes", [row for row in first.ask("volume", "retained") if row["reason"] == "failover"], [])
+
+
 def one_host_has_no_standby():
     """The service runs, and the volume says why it has no copy. A lost pool is reported, and not created again."""
     with CopyCluster(1) as cluster:
@@ -212,7 +228,8 @@ def a_pass_waits_for_its_pool_to_grow():
 
 
 if __name__ == "__main__":
-    finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported,
+    finish(lambda: story(two_hosts_take_one_command, a_promotion_after_a_shutdown_is_reported_until_the_host_returns,
+                         one_host_has_no_standby, full_disks_are_reported,
                          a_pool_grows_for_uncommitted_writes, a_pass_waits_for_its_pool_to_grow,
                          no_pool_is_created_below_an_unmounted_disk, a_returning_disk_loses_its_replaced_copy,
                          removals_wait_for_the_disk))

@@ -229,13 +229,15 @@ static uint64_t estimate_loss_ms(const struct catalog *c, const struct turn *t,
     return copy_age_ms(copy, until_ms);
 }
 
-/* A home that has returned from its shutdown needs a majority for its lease, but its newer row may not have arrived. */
+/* A home may have returned from its shutdown and written, although no newer row has arrived. Only its lease rules that
+ * out, because it needs a majority. */
 static bool is_still_final(const struct catalog *c, const struct volume *v,
                            const struct copy_snapshot *snapshot)
 {
     const struct observed_lease *lease = copy_lease_of(c, &v->home);
 
-    return snapshot->final && !(lease && ulid_compare(&lease->row.run, &snapshot->id) > 0);
+    return snapshot->final && v->pool.fencing == VOLUME_FENCING_ON && lease &&
+           !ulid_is_zero(&lease->row.run) && ulid_compare(&lease->row.run, &snapshot->id) < 0;
 }
 
 /* Whether the home's last snapshot has all its writes. A frozen writer may have continued since the row of a host that

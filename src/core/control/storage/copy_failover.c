@@ -33,6 +33,14 @@ static void continue_from_session(struct volume_pool *pool, const struct volume_
         pool->replaced = first->pool.generation;
 }
 
+static const char *qualify_age(const struct copy_snapshot *copy, const struct lost_writes *loss)
+{
+    if (loss->until_ms <= loss->from_ms)
+        return "taken after its services had stopped";
+    return copy->final ? "taken when the host shut down; it may have run again since"
+                       : "counting the time since the host failed";
+}
+
 static void promote_standby(struct volume_ctx *w, const struct volume *first)
 {
     const struct context *c = w->context;
@@ -75,11 +83,9 @@ static void promote_standby(struct volume_ctx *w, const struct volume *first)
                                 BYTES_ARG(old_home));
             continue;
         }
-        volume_ctx_set_note(
-            w, v, "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
-            BYTES_ARG(old_home), age_s,
-            loss->until_ms <= loss->from_ms ? ", taken after its services had stopped"
-                                            : ", counting the time since the host failed");
+        volume_ctx_set_note(w, v,
+                            "failed over from " BYTES_FMT " with a copy that was %llu s old, %s",
+                            BYTES_ARG(old_home), age_s, qualify_age(&copy, loss));
     }
     volume_draft_close(&w->draft);
 }

@@ -136,6 +136,22 @@ static void apply_grant(struct volume_ctx *w, const struct lease_row *row)
         access->fencing_token = row->fence;
 }
 
+/* It must sort after the snapshots of the last shutdown, even if the clock has been set back since. */
+static struct ulid make_run_id(struct volume_ctx *w)
+{
+    struct ulid id = turn_ulid(w->turn);
+    const struct volume *v;
+
+    HOME_SETS_FOREACH (v, w) {
+        struct copy_snapshot last = pool_ops_read_row(w, &v->home, &v->pool.set).snapshot;
+
+        if (last.final && ulid_compare(&last.id, &id) > 0)
+            (void)ulid_next(&(struct ulid_source){0}, &id, (ulid_ms(&last.id) + 1) * KITH_MS,
+                            w->turn->rng);
+    }
+    return id;
+}
+
 static bool renew_lease(struct volume_ctx *w)
 {
     struct context *c = w->context;
@@ -145,7 +161,7 @@ static bool renew_lease(struct volume_ctx *w)
     struct lease_row row = observed ? observed->row : (struct lease_row){0};
 
     if (ulid_is_zero(&lease->run_id))
-        lease->run_id = turn_ulid(w->turn);
+        lease->run_id = make_run_id(w);
     bool is_held = !row.ended && ulid_equal(&row.instance, &lease->run_id);
 
     if (is_held && row.number == lease->request_seq && row.number != lease->granted_seq)

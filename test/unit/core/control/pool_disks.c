@@ -47,6 +47,7 @@ struct running_task {
     const struct ulid *paused;           /* instances */
     uint32_t paused_n;
     bool pauses, needs_pause, unchanged;
+    struct ulid unchanged_generation;
     unsigned step;
     uint64_t decision; /* the table of volumes that it was ordered by */
     struct sync_report sync;
@@ -678,8 +679,10 @@ static bool is_kept(struct disk *disk, const struct pool_order *order, const str
     return kept;
 }
 
-static void clean_up(struct node *n, const struct pool_order *order)
+static void clean_up(struct node *n, struct running_task *task)
 {
+    const struct pool_order *order = &task->order;
+
     if (order->task != POOL_TASK_SNAPSHOT && order->task != POOL_TASK_RECEIVE &&
         order->task != POOL_TASK_DROP)
         return;
@@ -687,6 +690,8 @@ static void clean_up(struct node *n, const struct pool_order *order)
     {
         if (!ulid_equal(&s->set, &order->set) || is_kept(disk_of(n), order, s))
             continue;
+        if (!s->is_snapshot && !ulid_equal(&s->id, &order->superseded))
+            task->unchanged_generation = s->id;
         for (uint32_t k = 0; k < VOLUMES_MOST && !s->is_snapshot; k++)
             erase(n, &s->contents[k]);
         *s = (struct subvolume){0};
@@ -917,6 +922,7 @@ static void answer(struct node *n, struct running_task *task, const char *why)
     report_fault(&result, n, order);
     report_batch(&result, n, order);
     result.unchanged = task->unchanged;
+    result.unchanged_generation = task->unchanged_generation;
     result.sync = task->sync;
     EACH(s, disk_of(n)->subvolumes)
     result.retained += !s->is_snapshot && !ulid_is_zero(&s->id) &&
@@ -1005,7 +1011,7 @@ static void take_step(struct node *n, uint64_t serial)
             return;
         }
         if (task->step++ == 1 && !task->order.saved)
-            clean_up(n, &task->order);
+            clean_up(n, task);
         world_timer(n, TASK_STEP * n->world->pools->settings.slowdown, take_step, serial);
     }
 }

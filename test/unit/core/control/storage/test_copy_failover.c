@@ -284,6 +284,74 @@ static void test_lost_writes_are_reported_until_they_are_acknowledged(void **sta
     cluster_free(w);
 }
 
+/* Another host is down meanwhile, so the home sends a final snapshot instead of moving the volume. */
+static void shut_down_without_handover(void)
+{
+    cluster_power_off(w, third);
+    world_pass(w, 2 * CLUSTER_DETECTION);
+    world_shut_down(w, home);
+    cluster_power_off(w, home);
+}
+
+static void test_writes_after_a_reboot_are_reported_even_if_the_clock_went_back(void **state)
+{
+    (void)state;
+    for (kith_time ahead_us = 0; ahead_us <= KITH_HOUR; ahead_us += KITH_HOUR) {
+        begin();
+        struct node *n = &w->nodes[home];
+        struct ulid id;
+
+        assert_int_equal(ulid_next(&n->ulids, &id, read_wall_ms() * KITH_MS + ahead_us, &n->rng),
+                         0);
+        shut_down_without_handover();
+        n->ulids = (struct ulid_source){0};
+        pool_disks_settings(w)->failing[home] = POOL_TASK_BIT(POOL_TASK_SNAPSHOT);
+        world_restart(w, home);
+        world_until(w, runs_on(home), SLOW_FAILOVER);
+        world_restart(w, third);
+        world_pass(w, 5 * KITH_SEC);
+        cluster_power_off(w, home);
+        world_until(w, runs_on(standby), SLOW_FAILOVER);
+        world_pass(w, KITH_SEC);
+        assert_int_equal(pool_disks_counts(w).failovers, 1);
+        assert_int_equal(count_incidents(), 1);
+        cluster_free(w);
+    }
+}
+
+/* Without a lease, a standby cannot tell a home that stayed off from one that returned in a partition. */
+static void test_a_manual_promotion_after_a_shutdown_reports_possible_writes(void **state)
+{
+    (void)state;
+    for (int has_returned = 1; has_returned >= 0; has_returned--) {
+        begin_with(2, CLUSTER_MAX_LOSS / KITH_MS, 0);
+        third = standby; /* the host that is asked */
+        world_shut_down(w, home);
+        cluster_power_off(w, home);
+        if (has_returned) {
+            cluster_isolate(w, home);
+            world_restart(w, home);
+            world_until(w, runs_on(home), KITH_MIN);
+            world_pass(w, 5 * KITH_SEC);
+            cluster_power_off(w, home);
+        }
+        world_pass(w, 2 * CLUSTER_DETECTION);
+        assert_non_null(
+            world_question(w, standby, WIRE_RESET_VOTERS, &(struct reset_voters){.force = true}));
+        cluster_ask(w, standby, VOLUME_ACTION_PROMOTE, "aa", "");
+        world_until(w, runs_on(standby), SLOW_FAILOVER);
+        world_pass(w, KITH_SEC);
+        assert_int_equal(pool_disks_counts(w).failovers, has_returned);
+        assert_int_equal(count_incidents(), 1);
+        cluster_heal(w);
+        world_restart(w, home);
+        world_pass(w, KITH_MIN);
+        assert_int_equal(cluster_info(w, third, "aa")->retained_on_n, has_returned);
+        assert_int_equal(count_incidents(), has_returned);
+        cluster_free(w);
+    }
+}
+
 static unsigned count_rows_after_sweep(void)
 {
     struct node *n = &w->nodes[third];
@@ -493,6 +561,8 @@ int main(void)
         cmocka_unit_test(test_a_frozen_instance_is_not_healthy_although_its_port_is_open),
         cmocka_unit_test(test_callers_beside_a_replaced_instance_are_placed_elsewhere),
         cmocka_unit_test(test_lost_writes_are_reported_until_they_are_acknowledged),
+        cmocka_unit_test(test_writes_after_a_reboot_are_reported_even_if_the_clock_went_back),
+        cmocka_unit_test(test_a_manual_promotion_after_a_shutdown_reports_possible_writes),
         cmocka_unit_test(test_only_the_rows_of_closed_incidents_are_deleted),
         cmocka_unit_test(test_only_a_home_that_can_thaw_fetches_the_files_and_images_of_its_stack),
         cmocka_unit_test(test_a_thaw_needs_force_and_all_missing_hosts),
