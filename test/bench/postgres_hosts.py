@@ -21,7 +21,9 @@ except ImportError:
 
 PASSWORD = "correct-horse"
 RECONNECT_S = 0.25
-LOSS_OF_CONNECTION = {"connect_timeout": 2, "tcp_user_timeout": 5000, "keepalives_idle": 2, "keepalives_interval": 1}
+# Only the writer gives up early, to find a new host. A query that checks something is not a test of the machine's speed.
+WRITER_TIMEOUT_S = 2
+LOSS_OF_CONNECTION = {"connect_timeout": 30, "tcp_user_timeout": 5000, "keepalives_idle": 2, "keepalives_interval": 1}
 
 
 def measure_isolated(rows: Rows, script: str, *arguments: str, against: str | None = None) -> None:
@@ -75,7 +77,8 @@ class Client:
         return bool(self.execute("CREATE TABLE IF NOT EXISTS numbers (n bigint); SELECT 1"))
 
     def insert(self) -> None:
-        with contextlib.suppress(psycopg2.Error), contextlib.closing(psycopg2.connect(**self.options)) as connection:
+        options = self.options | {"connect_timeout": WRITER_TIMEOUT_S}
+        with contextlib.suppress(psycopg2.Error), contextlib.closing(psycopg2.connect(**options)) as connection:
             connection.autocommit, self.current = True, connection
             while not self.stopped.wait(0.02) and self.current is connection:
                 number = next(self.numbers)
