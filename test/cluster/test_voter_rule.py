@@ -191,6 +191,8 @@ def shrink_to_one_voter(lab):
     for peer in lab.peers:
         peer.release = release
     boot(*lab.peers)
+    # Until there is a set, 0.2.0 counts every member as a voter. Its first set may have only two.
+    wait("a voter set", lambda: all(any(t["table"] == "voters" and t["rows"] for t in p.ask("registry")) for p in lab.peers), 30)
     wait_votes(lab.peers, 3, 3)
     for n, peer in enumerate(lab.peers[:2]):
         shut_down(peer)
