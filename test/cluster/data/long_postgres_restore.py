@@ -407,6 +407,11 @@ def ten_restores(lab):
     print("KITH_SEED=%d" % seed, flush=True)
     clone, ledger, db, rng = lab.clone, lab.shop, lab.shop.db, random.Random(seed)
     first = db.snapshots()[0]["id"]
+
+    def restore_clone(at):
+        clone.restore(at, "--from", db.service)
+        ledger.audit(clone, at)
+
     for _ in range(2):
         with ledger.writing():
             db.fill_segments(2)
@@ -416,9 +421,10 @@ def ten_restores(lab):
             if not any(start <= before and after <= end for start, end in db.windows()):
                 db.explain()
                 raise Failed("no window has the failover from %s to %s" % (format_time(before), format_time(after)))
-            for at in (rng.randint(before, after), pass_second(), choose_second(ledger, rng)):
-                clone.restore(at, "--from", db.service)
-                ledger.audit(clone, at)
+            # Each time is chosen just before its restore, because backups keep expiring meanwhile.
+            restore_clone(rng.randint(before, after))
+            restore_clone(pass_second())
+            restore_clone(choose_second(ledger, rng))
         for _ in range(2):
             ledger.restore(choose_second(ledger, rng))
     with ledger.writing():

@@ -3,14 +3,17 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shlex
 import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+import app_images
 from cluster import expect, expect_in, expect_not_in
 from copy_lab import sh
-from fetch import fetched
+from debian_hosts import cached
+from fetch import DEBIAN_13, fetched
 
 PROGRAMS = "KITH_POSTGRES_PROGRAMS"
 # Each transaction of pgbench adds one amount to all four tables.
@@ -21,10 +24,27 @@ IS_CONSISTENT = ("SELECT 'balanced=' || (count(DISTINCT total) = 1) FROM (SELECT
                  "SELECT bt_index_parent_check('pgbench_accounts_pkey', true), 'indexed=' || true\n")
 
 
+def borrow_from_image() -> str:
+    """Debian 13 has no PostgreSQL 15. Returns a directory of scripts that run the image's programs with the image's libraries."""
+    layout = app_images.layout("postgres")
+    root = cached("postgres-root", layout, lambda new: sh("umoci", "raw", "unpack", "--image", layout + ":postgres", str(new)))
+    [loader] = root.glob("usr/lib/*-linux-gnu/ld-linux*.so.?")
+
+    def write_scripts(new: Path) -> None:
+        new.mkdir()
+        for path in root.glob("usr/lib/postgresql/15/bin/*"):
+            command = shlex.join(map(str, [loader, "--library-path", loader.parent, path]))
+            (new / path.name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+            (new / path.name).chmod(0o755)
+
+    return str(cached("postgres-programs", root, write_scripts))
+
+
 def program(name: str) -> str:
     """Call it once outside the test's network namespaces: it may download."""
     if PROGRAMS not in os.environ:
-        os.environ[PROGRAMS] = fetched(["postgresql-15", "postgresql-client-15"], "usr/lib/postgresql/15/bin")
+        os.environ[PROGRAMS] = (borrow_from_image() if DEBIAN_13 else
+                                fetched(["postgresql-15", "postgresql-client-15"], "usr/lib/postgresql/15/bin"))
     return f"{os.environ[PROGRAMS]}/{name}"
 
 
