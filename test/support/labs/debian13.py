@@ -12,6 +12,7 @@ import os
 import pathlib
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -87,8 +88,11 @@ def main(arguments: list[str]) -> int:
     environment = {**os.environ, "KITH_BUILD": str(PROGRAMS), "PATH": f"/usr/sbin:/usr/bin:{PROGRAMS}/fetchers",
                    "KITH_OUTER_MOUNTS": f"/proc/{os.getpid()}/ns/mnt"}
     environment.pop("KITH_POLLING", None)
-    return subprocess.run(["unshare", "--mount", "--propagation", "slave", "sh", "-c", ENTER, str(directory), *arguments],
-                          env=environment, check=False).returncode
+    with subprocess.Popen(["unshare", "--mount", "--propagation", "slave", "sh", "-c", ENTER, str(directory), *arguments],
+                          env=environment) as command:
+        # The command gets Ctrl-C too. subprocess.run() would kill it before it has stopped its daemons.
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        return command.wait()
 
 
 if __name__ == "__main__":
