@@ -35,6 +35,7 @@ BATCH_TIMEOUT_S = 3600  # a batch job gets only the CPU time that real-time jobs
 # Unit tests of these directories use no clock or socket, so they do not depend on timing.
 COMPUTE_ONLY = {layers.short_name(directory).replace("/", "-")
                 for directory in layers.PURE | {"sim", "formats/spec", "formats/view", "lib/jsonschema", "metrics/forecast"}}
+COMPUTE_ONLY_TESTS = {"daemon-trend"}  # likewise, in other directories
 
 # The mesh has fixed addresses, 127.77.0.0/16, and these tests use them outside a network namespace.
 USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh_tls.py", "cluster/security/test_exposure.py",
@@ -130,7 +131,8 @@ def unit_tests(build: str) -> list[Job]:
     listed = subprocess.run(["meson", "introspect", "--tests", build], cwd=ROOT, stdout=subprocess.PIPE, check=True)
     jobs = []
     for test in json.loads(listed.stdout):
-        real_time = COMPUTE_ONLY.isdisjoint(suite.partition(":")[2] for suite in test["suite"])
+        real_time = (test["name"] not in COMPUTE_ONLY_TESTS and
+                     COMPUTE_ONLY.isdisjoint(suite.partition(":")[2] for suite in test["suite"]))
         found = job("unit/" + test["name"], test["cmd"], real_time)
         found.directory = test["workdir"] or os.path.join(ROOT, build)
         found.environment = test["env"]
