@@ -259,6 +259,13 @@ def a_stack_requires_rehearsals(lab):
     lab.await_removal()
 
 
+def leave_little_space(data):
+    """70 MiB more than the host keeps for production. Repeat it: the space of deleted data returns at any later time."""
+    disk = shutil.disk_usage(data)
+    if (excess := disk.free - disk.total * 3 // 20 - (70 << 20)) > 10 << 20:
+        sh("fallocate", "--offset", str(os.path.getsize(data + "/ballast")), "-l", str(excess), data + "/ballast")
+
+
 def it_ends_before_production_runs_short(lab):
     """A migration fills the disk, a clone does not fit, and the host reports little memory."""
     data, pids = lab.peers[0].data, [i["pid"] for i in lab.peers[0].ask("instances", "notes-app")]
@@ -275,11 +282,12 @@ def it_ends_before_production_runs_short(lab):
 
     lab.write_notes("sleep 9999")
     lab.run("exec", "notes-app", "--", "dd", "if=/dev/urandom", "of=/data/large", "bs=1M", "count=100", "conv=fsync")
-    disk = shutil.disk_usage(data)
-    sh("fallocate", "-l", str(disk.free - disk.total * 3 // 20 - (70 << 20)), data + "/ballast2")
+    leave_little_space(data)
     time.sleep(3)  # until its next sample, the host takes those two writes for a steady writer, and cancels any rehearsal
-    has(lab.release("--rehearse", status=1), "the clone needs")
-    sh("rm", data + "/ballast", data + "/ballast2")
+    client = lab.spawn("--rehearse")
+    wait("the client", lambda: leave_little_space(data) or client.poll() is not None, PATIENCE_S, 0.05)
+    has(await_exit(client, 1), "the clone needs")
+    sh("rm", data + "/ballast")
     lab.run("exec", "notes-app", "--", "rm", "/data/large")
     lab.await_removal()
 
