@@ -335,7 +335,7 @@ def refused_rehearsal(world: World, obstacle: str) -> None:
     path.mkdir()
     keys: dict[str, object] = {"privileged": True} if obstacle == "privileged" else {"volumes": [f"{path}:/shared"]}
     reason = "privileged" if obstacle == "privileged" else str(path)
-    override.write_text(json.dumps({"services": {"web": keys}}))
+    override.write_text(json.dumps({"services": {world.project.service("web"): keys}}))
     project = replace(world.project, migration=f"good-{number}", release=number)
     outcome = push_and_deploy(world, world.checkout, project, "-f", str(override), "--rehearse", may_fail=True)
     if outcome.ok or (outcome.undisturbed and reason not in outcome.output.rpartition("kith: ")[2]):
