@@ -15,6 +15,7 @@ import sys
 import tempfile
 import threading
 import time
+from unittest import mock
 
 import procfs
 from addresses import loopback_net
@@ -168,6 +169,11 @@ class Peer:
                                             start_new_session=True)  # a Ctrl-C at the terminal is for the caller
         self.started.append(self.process)
         return self
+
+    def anonymous_kib(self):
+        """Resident heap and stacks. VmRSS would include the program's text, which kithd drops and reads again."""
+        with open("/proc/%d/status" % self.pid) as f:
+            return next(int(line.split()[1]) for line in f if line.startswith("RssAnon"))
 
     def report_crashes(self):
         for process in self.started:
@@ -417,6 +423,11 @@ def finish(main):
     except Skipped as e:
         print("skipped: %s" % e)
         sys.exit(SKIPPED)
+
+
+def steady_memory():
+    """A context for daemons whose growth is measured. The sanitizer's copies of stack frames fill megabytes only gradually."""
+    return mock.patch.dict(os.environ, ASAN_OPTIONS=SANITIZER + ":detect_stack_use_after_return=0")
 
 
 def story(*steps, independent=False):

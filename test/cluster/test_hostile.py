@@ -6,7 +6,7 @@ import socket
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, Failed, story, wait  # noqa: E402
+from cluster import Cluster, Failed, steady_memory, story, wait  # noqa: E402
 
 ROUNDS = int(os.environ.get("KITH_ROUNDS", "20"))  # scripts/soak runs 200
 PORTS = (5484, 5485, 5488)
@@ -14,13 +14,20 @@ SPARE = 16  # descriptors of connections that the two peers make to each other m
 GROWTH_KIB = 2048  # allocators keep some of what a burst took; a leak of one message a round would be far more
 
 
-def resident_kib(pid):
-    with open("/proc/%d/status" % pid) as f:
-        return next(int(line.split()[1]) for line in f if line.startswith("VmRSS"))
-
-
 def descriptors(pid):
     return len(os.listdir("/proc/%d/fd" % pid))
+
+
+def expect_no_leak(peer, step, steps, limit_kib):
+    """An allocator grows at times, but a leak shows in every series of steps."""
+    grown = []
+    for _ in range(5):
+        before = peer.anonymous_kib()
+        for _ in range(steps):
+            step()
+        grown.append(peer.anonymous_kib() - before)
+    if min(grown) > limit_kib:
+        raise Failed("%s KiB more after each series of %d rounds" % (grown, steps))
 
 
 def throw(address, port, data):
@@ -34,23 +41,18 @@ def throw(address, port, data):
 
 def garbage_changes_nothing():
     """Random bytes on every port: no crash, no growth, named in the log once."""
+    def on_every_port():
+        for port in PORTS:
+            throw(peer.addr, port, junk)
+        wait("descriptors to be given back", lambda: descriptors(peer.pid) <= quiet + SPARE, 60)
+
     with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]
         junk = os.urandom(1 << 20)
         quiet = descriptors(peer.pid)
-        for port in PORTS:
-            throw(peer.addr, port, junk)
-        wait("descriptors to be given back", lambda: descriptors(peer.pid) <= quiet + SPARE, 60)
-        before = resident_kib(peer.pid)
-        for _ in range(ROUNDS):
-            for port in PORTS:
-                throw(peer.addr, port, junk)
-        wait("descriptors to be given back", lambda: descriptors(peer.pid) <= quiet + SPARE, 60)
-        grown = resident_kib(peer.pid) - before
-        if grown > GROWTH_KIB:
-            raise Failed("%d KiB more after %d rounds" % (grown, ROUNDS))
+        expect_no_leak(peer, on_every_port, ROUNDS, GROWTH_KIB)
         cluster.wait_alive(30)
 
         def named():
@@ -65,25 +67,21 @@ def garbage_changes_nothing():
 def closed_subscribers_are_freed():
     """Without keys, garbage counts as a subscriber of ZMTP 1.0. A host that publishes nothing frees it all the same."""
     def burst():
-        quiet = descriptors(peer.pid)
         for _ in range(50):
             with socket.create_connection((peer.addr, 5485), timeout=60) as s, contextlib.suppress(ConnectionError):
                 s.sendall(b"\x01\x00" + os.urandom(5000))  # begins with an empty identity
-                s.recv(1)  # or a busy daemon would get all bursts at once, and its allocator would keep that peak
-        wait("descriptors to be given back", lambda: descriptors(peer.pid) <= quiet, 60)
+                s.recv(1)
+        # Neither thread may fall behind, or the allocator would keep the peak of several bursts. ZeroMQ's I/O thread closes a
+        # connection, and the main thread, which also answers requests, frees it.
+        wait("descriptors to be given back", lambda: descriptors(peer.pid) <= quiet + SPARE, 60)
+        wait("an answer from the main thread", lambda: peer.ask("info"), 60)
 
-    with Cluster(1, secure=False) as cluster:
+    with steady_memory(), Cluster(1, secure=False) as cluster:
         cluster.start("--insecure")
         cluster.wait_alive(60)
         peer = cluster.peers[0]
-        for _ in range(10):
-            burst()
-        before = resident_kib(peer.pid)
-        for _ in range(2 * ROUNDS):
-            burst()
-        grown = resident_kib(peer.pid) - before
-        if grown > 2 * GROWTH_KIB:  # a leak is 11 KiB for each connection
-            raise Failed("%d KiB more after %d connections" % (grown, 100 * ROUNDS))
+        quiet = descriptors(peer.pid)
+        expect_no_leak(peer, burst, ROUNDS // 2, GROWTH_KIB // 2)  # a leak is 11 KiB for each connection
 
 
 def strangers_stay_outside():

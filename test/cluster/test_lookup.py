@@ -11,7 +11,7 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import POLL_S, Cluster, Failed, Skipped, story, wait  # noqa: E402
+from cluster import POLL_S, Cluster, Failed, Skipped, steady_memory, story, wait  # noqa: E402
 
 SECONDS = float(os.environ.get("KITH_SECONDS", "8"))  # scripts/soak: a minute
 AGE_RIGHT_S = 1.0
@@ -221,15 +221,13 @@ def killed_in_a_loop():
 def held(cluster):
     """What a daemon holds that readers might make grow."""
     peer, folder = cluster.peers[0], folder_of(cluster)
-    with open("/proc/%d/status" % peer.pid) as f:
-        resident = next(int(line.split()[1]) for line in f if line.startswith("VmRSS"))
     return {"files": sorted(os.listdir(folder)), "bytes": os.stat(os.path.join(folder, "services")).st_size,
-            "descriptors": len(os.listdir("/proc/%d/fd" % peer.pid)), "resident": resident}
+            "descriptors": len(os.listdir("/proc/%d/fd" % peer.pid)), "resident": peer.anonymous_kib()}
 
 
 def readers_harm_nobody():
     """Readers are stopped, and killed in lookups, while rows change: the daemon and others go on, nothing grows."""
-    with Cluster(1) as cluster:
+    with steady_memory(), Cluster(1) as cluster:
         running(cluster)
         with Reader(cluster) as good, Reader(cluster) as stopped, Noise(cluster) as noise:
             wait("changes", lambda: noise.changes > 5, 30)
