@@ -35,7 +35,7 @@ BATCH_TIMEOUT_S = 3600  # a batch job gets only the CPU time that real-time jobs
 # Unit tests of these directories use no clock or socket, so they do not depend on timing.
 COMPUTE_ONLY = {layers.short_name(directory).replace("/", "-")
                 for directory in layers.PURE | {"sim", "formats/spec", "formats/view", "lib/jsonschema", "metrics/forecast"}}
-COMPUTE_ONLY_TESTS = {"daemon-trend"}  # likewise, in other directories
+COMPUTE_ONLY_TESTS = {"daemon-trend_traces"}  # likewise, in other directories
 
 # The mesh has fixed addresses, 127.77.0.0/16, and these tests use them outside a network namespace.
 USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh_tls.py", "cluster/security/test_exposure.py",

@@ -17,6 +17,7 @@ unit_modules = [
     'metrics/bus_sample',
     'metrics/demand_watch',
     'metrics/trend',
+    'metrics/trend_traces',
     'metrics/history_answer',
     'metrics/history_file',
     'metrics/needs',

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Records the memory of real Node, Python and PostgreSQL servers under load, for test_trend.c.
+"""Records the memory of real Node, Python and PostgreSQL servers under load, for test_trend_traces.c.
 
     record.py SET    writes SET.txt beside this script; needs root, node and PostgreSQL, and takes about three minutes
 
