@@ -12,6 +12,7 @@ import layers
 
 DEMANDED_PERCENT = 90  # of each pure directory
 PROFILES = "profiles"  # in the build directory, as scripts/build says
+MERGED = "merged.profdata"
 UNCOVERED = "uncovered.txt"
 
 Lines = dict[str, dict[int, bool]]  # by path and number: whether that line has run
@@ -21,10 +22,15 @@ def output_of(*command: str | Path) -> str:
     return subprocess.run(command, cwd=layers.ROOT, stdout=subprocess.PIPE, text=True, errors="replace", check=True).stdout
 
 
-def forget(build: Path) -> None:
-    shutil.rmtree(build / PROFILES, ignore_errors=True)
-    (build / PROFILES).mkdir()
+def prepare(build: Path, resume: bool) -> None:
+    """A run that resumes adds to the earlier counters. LLVM ignores those of a function whose branches have changed since."""
+    if not resume:
+        shutil.rmtree(build / PROFILES, ignore_errors=True)
+        (build / MERGED).unlink(missing_ok=True)
+    (build / PROFILES).mkdir(exist_ok=True)
     (build / PROFILES).chmod(0o1777)  # services have users of their own
+    if (build / MERGED).exists():
+        (build / MERGED).rename(build / PROFILES / MERGED)
 
 
 def parse_lcov(text: str, root: str) -> Lines:
@@ -44,7 +50,7 @@ def measure(build: Path) -> Lines:
     targets = json.loads(output_of("meson", "introspect", "--targets", build))
     programs = [path for target in targets if target["type"] == "executable" and "planted" not in target["name"]
                 for path in target["filename"] if Path(path).exists()]
-    merged = build / "merged.profdata"
+    merged = build / MERGED
     # A process that is killed as it starts leaves an incomplete file.
     output_of("llvm-profdata-22", "merge", "--sparse", "--failure-mode=all", "-o", merged, build / PROFILES)
     shutil.rmtree(build / PROFILES)  # they take gigabytes

@@ -1,10 +1,11 @@
 """Keeps the latest result of each soak in test/soak-results.tsv, and decides whether the results permit a release.
 
     evidence.py run NAME COMMAND...    runs the soak's command, and records its result
+    evidence.py resume NAME COMMAND... the same, but it keeps the soak's journal of finished tests
     evidence.py missing NAME...        prints those that lack evidence, each with the reason
 
 A result names the commit that it tested, so a run in a modified checkout is not recorded. A run that was narrowed by a variable
-such as $KITH_STEPS is recorded only if it fails.
+such as $KITH_STEPS is recorded only if it fails. A run that was resumed names the commit on which it began.
 """
 import datetime
 import fcntl
@@ -12,8 +13,10 @@ import os
 import subprocess
 import sys
 import time
+from pathlib import Path
 from typing import NamedTuple
 
+import journal
 import layers
 import skips
 
@@ -61,15 +64,29 @@ def write(record: Record) -> None:
         file.truncate()
 
 
+def head() -> str:
+    return git("rev-parse", "--short=12", "HEAD") or ""
+
+
 def is_unmodified(commit: str) -> bool:
     others = ["--", ".", ":!" + RESULTS]
     return git("status", "--porcelain", *others) == "" and git("diff", "--name-only", commit, *others) == ""
 
 
-def result_of(command: list[str]) -> str:
+def narrowing_variables() -> list[str]:
+    return sorted(key for key in os.environ if key.startswith("KITH_") and key not in NEUTRAL_VARIABLES)
+
+
+def note_test(finished: journal.Journal, test: str, passed: bool, commit: str) -> None:
+    """A single test counts under the same conditions as a whole soak."""
+    if is_unmodified(commit) and not (passed and narrowing_variables()):
+        finished.add(test, passed, commit)
+
+
+def result_of(command: list[str], finished: journal.Journal) -> str:
     """Passes the output on. A soak exits with 0 although it skips what the machine cannot run."""
     skipped = False
-    environment = {**os.environ, "CI": "true", "PYTHONUNBUFFERED": "1"}
+    environment = {**os.environ, "CI": "true", "PYTHONUNBUFFERED": "1", journal.VARIABLE: str(finished.path)}
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", env=environment) as soak:
         try:
             for line in soak.stdout or ():
@@ -83,17 +100,31 @@ def result_of(command: list[str]) -> str:
     return INCOMPLETE if skipped or soak.returncode else PASSED
 
 
-def run(name: str, command: list[str]) -> int:
-    commit, start = git("rev-parse", "--short=12", "HEAD") or "", time.monotonic()
+def open_journal(name: str, resume: bool) -> journal.Journal:
+    path = Path(layers.ROOT, "build", f"soak-{name}.journal")
+    if not resume:
+        path.unlink(missing_ok=True)
+    finished = journal.Journal(path)
+    for commit in {entry.commit for entry in finished.entries}:
+        if not is_ancestor(commit, "HEAD"):
+            sys.exit(f"soak {name} cannot resume: it ran on {commit}, which is not in the history of this commit")
+    return finished
+
+
+def run(name: str, command: list[str], resume: bool) -> int:
+    finished = open_journal(name, resume)
+    commit, start = head(), time.monotonic() - sum(entry.seconds for entry in finished.entries)
+    first_commit = finished.entries[0].commit if finished.entries else commit
     was_unmodified = is_unmodified(commit)
-    narrowed = sorted(key for key in os.environ if key.startswith("KITH_") and key not in NEUTRAL_VARIABLES)
-    result = result_of(command)
+    narrowed = narrowing_variables()
+    result = result_of(command, finished)
     if not was_unmodified or not is_unmodified(commit):
         note = "not recorded, because the checkout was modified"
     elif narrowed and result != FAILED:
         note = "not recorded, because of $" + " and $".join(narrowed)
     else:
-        write(Record(name, result, commit, str(datetime.datetime.now(datetime.UTC).date()), f"{(time.monotonic() - start) / 60:.1f}"))
+        today = datetime.datetime.now(datetime.UTC).date()
+        write(Record(name, result, first_commit, str(today), f"{(time.monotonic() - start) / 60:.1f}"))
         note = "recorded in " + RESULTS
     print(f"soak {name}: {result}; {note}", flush=True)
     return int(result == FAILED)
@@ -119,8 +150,8 @@ def objection(record: Record | None) -> str | None:
 
 def main(arguments: list[str]) -> int:
     match arguments:
-        case ["run", name, *command] if command:
-            return run(name, command)
+        case ["run" | "resume" as verb, name, *command] if command:
+            return run(name, command, resume=verb == "resume")
         case ["missing", *names] if names:
             records = read()
             for name in names:

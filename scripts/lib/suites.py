@@ -17,6 +17,8 @@ from pathlib import Path
 
 import changed_areas
 import coverage as line_coverage
+import evidence
+import journal
 import repeats
 import scheduler
 import skips
@@ -156,10 +158,27 @@ def final_results(jobs):
         say(summary)
 
 
-def run_tests(tests):
-    """Their total, and the result of each job."""
+def resume(tests, finished, commit):
+    """The tests that a soak still has to run, and the tally of the others."""
+    known = finished.results(commit)
+    earlier = {test.name: known[test.name] for test in tests if test.name in known}
+    failed = [name for name, passed in earlier.items() if not passed]
+    if earlier:
+        say(f"resuming: {len(earlier) - len(failed)} of {len(tests)} tests have passed")
+    for name in failed:
+        say(f"failed: {name}, earlier on this commit. Commit a fix, or begin a new run")
+    return [test for test in tests if test.name not in earlier], Tally(len(earlier) - len(failed), len(failed))
+
+
+def run_tests(tests, finished=None):
+    """Their total, and the result of each job. `finished` is the journal of a soak."""
     total, by_suite, results, failures = Tally(), collections.defaultdict(Tally), [], []
+    if finished:
+        commit = evidence.head()
+        tests, total = resume(tests, finished, commit)
     for result, tally in final_results(testplan.ready_to_run(tests)):
+        if finished and result.seconds:  # one whose build has failed has not run
+            evidence.note_test(finished, result.job.name, not tally.failed, commit)
         total.add(tally)
         by_suite[suite_of(result.job.name)].add(tally)
         results.append(result)
@@ -223,6 +242,8 @@ def select(words, suites, build):
 
 def main(arguments):
     coverage = "--coverage" in arguments
+    path = os.environ.pop(journal.VARIABLE, None)  # tests must not inherit it
+    finished = journal.Journal(Path(path)) if path else None
     words = [a for a in arguments if a not in OPTIONS]
     suites = suites_named(words, [suite for suite in SUITES if suite in SANITIZED or not coverage])
     build = "build-coverage" if coverage else "build-test"
@@ -236,8 +257,8 @@ def main(arguments):
     if len(testplan.in_tiers(tests, ["quick"])) < len(tests):
         subprocess.run(["scripts/setup", "long", "site"], cwd=ROOT, check=True)
     if coverage:
-        line_coverage.forget(Path(ROOT, build))
-    total, results = run_tests(tests)
+        line_coverage.prepare(Path(ROOT, build), resume=bool(finished and finished.entries))
+    total, results = run_tests(tests, finished)
     if coverage:
         total.add(Tally(*line_coverage.report(Path(ROOT, build)), 0))
     if "--record" in arguments:

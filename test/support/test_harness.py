@@ -17,6 +17,7 @@ import changed_areas  # noqa: E402
 import cluster  # noqa: E402
 import coverage  # noqa: E402
 import fetch  # noqa: E402
+import journal  # noqa: E402
 import scheduler  # noqa: E402
 import skips  # noqa: E402
 import suites  # noqa: E402
@@ -283,6 +284,34 @@ class Skips(unittest.TestCase):
 
     def test_the_list_is_well_formed(self):
         skips.parse(pathlib.Path(testplan.ROOT, skips.ALLOWED).read_text())
+
+
+class Resuming(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch("suites.say"))
+        self.enterContext(mock.patch.dict(os.environ, {"PATH": os.environ["PATH"]}, clear=True))
+
+    def part(self, commit, unmodified=True, **statuses):
+        """The tests that ran, and the tally."""
+        ran = self.folder / "ran"
+        ran.write_text("")
+        tests = [shell("unit/" + name, f"echo {name} >>{ran}; exit {status}") for name, status in statuses.items()]
+        with mock.patch("evidence.head", return_value=commit), mock.patch("evidence.is_unmodified", return_value=unmodified):
+            total, _ = suites.run_tests(tests, journal.Journal(self.folder / "journal"))
+        return sorted(ran.read_text().split()), (total.passed, total.failed)
+
+    def test_a_failed_test_is_repeated_only_on_a_later_commit(self):
+        self.assertEqual(self.part("first", a=0, b=1), (["a", "b"], (1, 1)))
+        self.assertEqual(self.part("first", a=0, b=0, c=0), (["c"], (2, 1)))
+        self.assertEqual(self.part("second", a=0, b=0, c=0), (["b"], (3, 0)))
+        self.assertEqual(self.part("second", a=0, b=0, c=0), ([], (3, 0)))
+
+    def test_a_pass_does_not_count_if_it_was_narrowed_or_the_checkout_modified(self):
+        self.part("first", unmodified=False, a=0)
+        with mock.patch.dict(os.environ, KITH_ROUNDS="1"):
+            self.part("first", b=0)
+        self.assertEqual(self.part("first", a=0, b=0), (["a", "b"], (2, 0)))
 
 
 class Assertions(unittest.TestCase):

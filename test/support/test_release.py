@@ -33,7 +33,7 @@ class Release(unittest.TestCase):
         self.shell("git init && mkdir -p scripts/lib test/compat docs build && mkdir -m 700 build/gpg && touch test/compat/released")
         (self.tree / RESULTS).touch()
         for path in ("scripts/release", "scripts/version", "scripts/soak", "scripts/lib/common.sh", "scripts/lib/evidence.py",
-                     "scripts/lib/layers.py", "scripts/lib/skips.py", "test/allowed-skips.txt", ".gitignore"):
+                     "scripts/lib/journal.py", "scripts/lib/layers.py", "scripts/lib/skips.py", "test/allowed-skips.txt", ".gitignore"):
             shutil.copy(ROOT / path, self.tree / path)
         for name, script in STAND_INS.items():
             (self.tree / "scripts" / name).write_text(f"#!/bin/sh -e\n{script}\n")
@@ -109,6 +109,16 @@ class Release(unittest.TestCase):
         for prefix in ("KITH_MINUTES=1", "SOAK='touch new.c'", "SOAK='rm new.c'"):
             self.assertIn("not recorded", self.shell(prefix + " scripts/soak slow"))
         self.expect_refusal("slow has failed")
+
+    def test_a_resumed_run_names_its_first_commit(self):
+        first = self.shell("git rev-parse HEAD").strip()
+        begin = f"! SOAK='echo unit/a passed {first} 600 >$KITH_JOURNAL; false' scripts/soak slow"
+        self.commit(begin)
+        self.commit("SOAK='test -s $KITH_JOURNAL' scripts/soak --resume slow")
+        self.assertRegex((self.tree / RESULTS).read_text(), rf"\nslow\tpassed\t{first}\t\S+\t10\.\d\n")
+        self.commit("SOAK='test ! -e $KITH_JOURNAL' scripts/soak slow")
+        self.shell("echo unit/a passed 0123456789ab 1 >build/soak-slow.journal")
+        self.assertIn("not in the history", self.shell("scripts/soak --resume slow", fails=True))
 
     def test_results_of_other_releases_and_branches_do_not_count(self):
         self.commit("echo $(git rev-parse HEAD~) 8.0.0 >test/compat/released")
