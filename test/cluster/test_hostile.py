@@ -64,6 +64,28 @@ def garbage_changes_nothing():
             raise Failed("named %d times in the log" % len(named()))
 
 
+def port_checks_are_no_warning():
+    """Peers check a silent member with a connection that they close at once, and so do load balancers."""
+    def warnings():
+        with open(peer.log, errors="replace") as f:
+            return [line.partition("no connection with ")[2] for line in f if "no connection with " in line]
+
+    with Cluster(1) as cluster:
+        cluster.start()
+        cluster.wait_alive(60)
+        peer = cluster.peers[0]
+        for port in PORTS:
+            with socket.create_connection((peer.addr, port), timeout=60) as s:
+                s.shutdown(socket.SHUT_WR)
+                while s.recv(100):
+                    pass
+        with socket.create_connection((peer.addr, PORTS[-1]), timeout=60) as s:
+            s.sendall(b"GET / HTTP/1.1\r\n\r\n")
+            wait("the warning about HTTP", lambda: "not ZeroMQ" in "".join(warnings()), 60)
+        if len(warnings()) != 1:
+            raise Failed("the log warns of %s" % warnings())
+
+
 def closed_subscribers_are_freed():
     """Without keys, garbage counts as a subscriber of ZMTP 1.0. A host that publishes nothing frees it all the same."""
     def burst():
@@ -134,4 +156,5 @@ def wrong_files_are_refused():
 
 
 if __name__ == "__main__":
-    sys.exit(story(garbage_changes_nothing, closed_subscribers_are_freed, strangers_stay_outside, wrong_files_are_refused))
+    sys.exit(story(garbage_changes_nothing, port_checks_are_no_warning, closed_subscribers_are_freed, strangers_stay_outside,
+                   wrong_files_are_refused))

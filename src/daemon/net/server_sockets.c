@@ -22,6 +22,7 @@ struct socket_client {
 
 static const char unknown[] = "an unknown address";
 static const char not_zeromq[] = "sent something that is not ZeroMQ, or nothing";
+static const char hangup[] = "the client closed the connection before the handshake ended";
 
 void server_sockets_close(struct server_sockets *ss, enum socket_role which)
 {
@@ -157,8 +158,16 @@ static const char *take_disconnect_reason(struct server_sockets *ss, const struc
     return why;
 }
 
+/* Without a detail, the event's value is errno. libzmq reports the end of the stream as EPIPE. */
+static const char *describe_failure(const struct sockets_event *e)
+{
+    bool closed = e->event == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL &&
+                  (e->value == EPIPE || e->value == ECONNRESET);
+    return closed ? hangup : sockets_describe_failure(e);
+}
+
 bool server_sockets_next_failure(struct server_sockets *ss, enum socket_role which,
-                                 const char **ret_address, const char **ret_why)
+                                 struct handshake_failure *ret)
 {
     struct server_socket *s = &ss->by_role[which];
     struct sockets_event e;
@@ -168,12 +177,13 @@ bool server_sockets_next_failure(struct server_sockets *ss, enum socket_role whi
         } else if (e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             s->handshakes++;
         } else if (e.event != ZMQ_EVENT_DISCONNECTED) {
-            ss->failure = sockets_describe_failure(&e);
+            ss->failure = describe_failure(&e);
         } else {
             struct socket_client *client = client_by_fd(ss, e.value);
-            *ret_why = take_disconnect_reason(ss, s, client);
-            *ret_address = client != NULL && client->address[0] != '\0' ? client->address : unknown;
-            if (*ret_why != NULL)
+            ret->why = take_disconnect_reason(ss, s, client);
+            ret->address = client != NULL && client->address[0] != '\0' ? client->address : unknown;
+            ret->is_hangup = ret->why == hangup;
+            if (ret->why != NULL)
                 return true;
         }
     }

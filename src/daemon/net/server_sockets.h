@@ -44,9 +44,15 @@ int server_sockets_bind(struct server_sockets *ss, enum socket_role which, const
 
 void server_sockets_close(struct server_sockets *ss, enum socket_role which);
 
-/* Returns the socket's next failed handshake, or false if there is none. The address may be "an unknown address". */
+struct handshake_failure {
+    const char *address; /* may be "an unknown address" */
+    const char *why;
+    bool is_hangup; /* the client closed the connection, as a check of the port does */
+};
+
+/* Returns the socket's next failed handshake, or false if there is none. */
 bool server_sockets_next_failure(struct server_sockets *ss, enum socket_role which,
-                                 const char **ret_address, const char **ret_why);
+                                 struct handshake_failure *ret);
 
 /* Derives a socket's endpoint from a base URI. For tcp://HOST:PORT and ws://HOST:PORT, it adds the socket's offset
  * to PORT, which is the probe port. For ipc://PATH, it appends the socket's name. */

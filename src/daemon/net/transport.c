@@ -47,9 +47,9 @@ struct transport {
 
 /* ---- creation and teardown ---- */
 
-static void on_refused(void *arg, const char *address, const char *why)
+static void report_refusal(struct transport *t, enum log_level level, const char *address,
+                           const char *why)
 {
-    struct transport *t = arg;
     uint64_t suppressed;
     kith_time now_us = clock_now_us();
     t->refused++;
@@ -57,10 +57,15 @@ static void on_refused(void *arg, const char *address, const char *why)
         !log_throttle_allow(t->throttle, address, why, now_us, &suppressed))
         return;
     if (suppressed == 0)
-        log_line(LOG_WARN_, "no connection with %s: %s", address, why);
+        log_line(level, "no connection with %s: %s", address, why);
     else
-        log_line(LOG_WARN_, "no connection with %s: %s (repeated %llu more times)", address, why,
+        log_line(level, "no connection with %s: %s (repeated %llu more times)", address, why,
                  (unsigned long long)suppressed);
+}
+
+static void on_refused(void *arg, const char *address, const char *why)
+{
+    report_refusal(arg, LOG_WARN_, address, why);
 }
 
 static struct links *make_links(struct transport *t, const struct transport_config *c)
@@ -357,10 +362,12 @@ static void poll_server_sockets(struct transport *t)
     for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++) {
         struct server_socket *s = &t->sockets.by_role[i];
         s->budget = pollset_ready(&s->item) & ZMQ_POLLIN ? SERVER_SOCKETS_BUDGET : 0;
-        const char *address, *why;
-        if (pollset_ready(&s->monitor_item) != 0)
-            while (server_sockets_next_failure(&t->sockets, (enum socket_role)i, &address, &why))
-                on_refused(t, address, why);
+        if (pollset_ready(&s->monitor_item) == 0)
+            continue;
+        /* Peers check the port of a daemon that restarts, so a hangup is no fault. */
+        struct handshake_failure f;
+        while (server_sockets_next_failure(&t->sockets, (enum socket_role)i, &f))
+            report_refusal(t, f.is_hangup ? LOG_DEBUG_ : LOG_WARN_, f.address, f.why);
     }
 }
 
