@@ -5,12 +5,12 @@ import tarfile
 from pathlib import Path
 from typing import Any
 
-from convergence import converge
+from convergence import converge, demand, persists
 from disks import find_writes
 from lab import wait
 from project import STACK, STORES
 from steps.data import ORDERS, replace_data
-from steps.faults import settle
+from steps.faults import repair, settle, shut_down
 from steps.kinds import step
 from world import World, require
 
@@ -54,6 +54,26 @@ def acknowledge_losses(world: World) -> None:
     require(names := list_volumes())
     outcome = world.kith("volume ack", *names)
     world.expect_effect("volume-ack", outcome, lambda: " ".join(list_volumes()) or describe_alerts(), within_s=60)
+
+
+@step("data", needs=("copies manual",), quiet=True)
+def promote_after_shutdown(world: World) -> None:
+    """Without a lease, the standby cannot know that the home has stayed off. So the incident lasts until the home returns."""
+    def has_incident() -> bool:
+        return any(volume["name"] == ORDERS and volume.get("lost_writes") for volume in world.query("volumes") or [])
+
+    require(world.project.copies == "manual" and world.project.has_copy("db") and not world.upgrades)
+    settle(world, "promote-after-shutdown")
+    require(not has_incident())
+    home = world.choose_server("db")
+    shut_down(world, "db")
+    world.overlap_incidents()  # this failover is the operator's own
+    outcome = world.kith("volume promote", ORDERS)
+    demand(world, "failed", "volume-promote", outcome.output * (not outcome.ok))
+    demand(world, "no-effect", "volume-promote", persists(lambda: "the database has not moved" * (world.last_server_of("db") is home)))
+    demand(world, "no-alert", "lost-orders", persists(lambda: "the volume shows no incident" * (not has_incident())))
+    repair(world)
+    demand(world, "false-alarm", "lost-writes", persists(lambda: "the incident lasts although nothing is lost" * has_incident()))
 
 
 @step("data", needs=("copies automatic", "power-off db", "hold"), may_overlap=False)
