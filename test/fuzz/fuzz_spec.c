@@ -43,7 +43,7 @@ static void read_alerts(struct bytes text)
 {
     struct arena mem = {0};
     struct spec_errors errors;
-    struct put_alert_rules put, again;
+    struct put_alert_rules put = {}, again;
     struct wire_error why;
     struct buf out = {0};
 
