@@ -48,7 +48,6 @@ def root() -> pathlib.Path:
 
     def make(new: pathlib.Path) -> None:
         run("mmdebstrap", "--variant=apt", "--skip=cleanup/apt/lists", "--include=" + packages, "trixie", new)
-        (new / "etc/apt/apt.conf.d/99machine").write_text(run("apt-config", "dump", "Acquire::http", "Acquire::https"), encoding="utf-8")
         (new / "etc/hosts").touch()
 
     return cached("tools-trixie", packages, make)
@@ -78,12 +77,19 @@ def lend_libraries(directory: pathlib.Path) -> None:
             shutil.copy(run("gcc", "-print-file-name=" + name).strip(), directory / "usr/lib")
 
 
+def share_mirror(directory: pathlib.Path) -> None:
+    """Tests download from the same mirror as this machine, which may need a proxy or be a snapshot."""
+    settings = run("apt-config", "dump", "Acquire::http", "Acquire::https", "Acquire::Check-Valid-Until")
+    (directory / "etc/apt/apt.conf.d/99machine").write_text(settings, encoding="utf-8")
+
+
 def main(arguments: list[str]) -> int:
     images.need("mmdebstrap", "unshare", "nsenter")
     directory = root()
     if arguments == ["--prepare"]:
         unpack_programs()
         lend_libraries(directory)
+        share_mirror(directory)
         return 0
     environment = {**os.environ, "KITH_BUILD": str(PROGRAMS), "PATH": f"/usr/sbin:/usr/bin:{PROGRAMS}/fetchers",
                    "KITH_OUTER_MOUNTS": f"/proc/{os.getpid()}/ns/mnt"}
