@@ -192,7 +192,7 @@ def measure(daemon, route, usual, make):
 
 
 def by_services(readers, samples, count):
-    """The least count of each reading route, at three numbers of services. Each query differs, so that no cache responds."""
+    """A typical count of each reading route, at three numbers of services. Each query differs, so that no cache responds."""
     counts = {route: [] for route in readers}
     with Cluster(1, build=RELEASE) as cluster:
         daemon = Daemon(cluster)
@@ -203,7 +203,8 @@ def by_services(readers, samples, count):
             daemon.wait_idle()
             for route in readers:
                 paths = [filled(route.split()[1]) + "?timeout=%ds" % (60 + k) for k in range(samples)]
-                counts[route].append(min(count(daemon, route, path) for path in paths))
+                # Not the least: a request is also cheaper at times, by the specifications that other work has left in the cache.
+                counts[route].append(sorted(count(daemon, route, path) for path in paths)[samples // 3])
     return counts
 
 
