@@ -52,7 +52,7 @@ class Honest(threading.Thread):
         return self
 
     def run(self):
-        while not self.ending.wait(0.02):
+        while not self.count or not self.ending.wait(0.02):  # the other client may be done within that time
             begun = time.monotonic()
             try:
                 get(self.peer, HEALTH)
