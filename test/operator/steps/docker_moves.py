@@ -16,6 +16,7 @@ import images
 from convergence import demand, persists
 from docker_lab import IMAGE_SETTINGS, SERVE, Visitor, make_layer
 from drivers.docker_engine import DockerEngine
+from processes import send_signal
 from servers import Server, children_of
 from steps.faults import partition, repair, settle
 from steps.kinds import step
@@ -189,6 +190,9 @@ class Wiki:
 
     def cut_off_during(self, group: int) -> None:
         """A partition can take seconds to make, in which the command would get past the moment that is meant."""
+        # nsenter stops itself when it sees that its child has stopped. That must not happen after the SIGCONT.
+        send_signal(children_of(group), signal.SIGSTOP)
+        os.waitid(os.P_PID, group, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         os.killpg(group, signal.SIGSTOP)
         try:
             self.cut_off()
