@@ -11,6 +11,7 @@ import glob
 import json
 import os
 import subprocess
+from pathlib import Path
 
 import layers
 from layers import ROOT
@@ -22,6 +23,7 @@ SUITES = ["unit", "lint", "sim", "cluster", "debian13", "fuzz"]
 PROGRAM_NAMES = ["test_*", "long_*", "[!_]*/test_*", "[!_]*/long_*"]
 TIER_LISTS = {"test/long.txt": "long", "test/slow.txt": "slow", "test/debian13.txt": "long"}
 ON_DEBIAN_13 = "test/support/labs/debian13.py"
+OPERATOR, REPLAYS, KNOWN_FAULTS = "cluster/long_operator.py", "test/operator/replays", "test/operator/known-faults.txt"
 RELEASES = "test/compat/released"
 DURATIONS = "test/durations.txt"
 DURATIONS_HEADER = "# Written by `scripts/test --record`: name, seconds, CPU seconds. Unit tests under a second are omitted.\n"
@@ -154,6 +156,14 @@ def provide_release(test: Job, version: str) -> None:
         test.environment["KITH_BUILD_" + version.replace(".", "_")] = os.path.join(ROOT, f"build/release-{commit}/build")
 
 
+def split_into_replays(test: Job) -> list[Job]:
+    """All of the operator's replays together would take most of an hour. Those of known faults are left out."""
+    if test.name != OPERATOR:
+        return [test]
+    names = {path.stem for path in Path(ROOT, REPLAYS).iterdir()} - {row[0] for row in rows(KNOWN_FAULTS)}
+    return [dataclasses.replace(test, name=f"{test.name}/{name}", command=[*test.command, name]) for name in sorted(names)]
+
+
 def test_programs(suite: str, build: str) -> list[Job]:
     """One that is not executable is listed too, and fails: otherwise nobody would notice that it never runs."""
     top = os.path.join(ROOT, "test")
@@ -166,7 +176,7 @@ def test_programs(suite: str, build: str) -> list[Job]:
         found.environment["KITH_POLLING"] = os.path.join(ROOT, "build/kith")
         for version in TEST_UPGRADES.get(found.name, "").split():
             provide_release(found, version)
-    return jobs
+    return [part for found in jobs for part in split_into_replays(found)]
 
 
 def on_debian_13(test: Job) -> Job:

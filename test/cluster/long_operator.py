@@ -1,33 +1,25 @@
 #!/usr/bin/python3
-"""The sequences of test/operator/replays that have no known fault, on the release build."""
+"""long_operator.py NAME: one sequence of test/operator/replays, on the release build. scripts/test has a test for each."""
 import os
 import sys
-from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../operator"))
 from run import ROOT, Runner  # noqa: E402
-from violations import REPLAYS, known_faults  # noqa: E402
+from violations import REPLAYS  # noqa: E402
 from cluster import Failed, finish, story  # noqa: E402
 
-CLUSTERS = 3  # each mostly waits
 
-
-def replay_step(runner, path, outcome):
+def main(path):
     def replay():
-        if not outcome.result():
+        if not runner.replay(path):
             raise Failed((runner.output / path.stem / "operator.log").read_text()[-8000:])
 
-    replay.__doc__ = path.read_text().splitlines()[0].lstrip("# ")
-    return replay
-
-
-def main():
     runner = Runner(os.environ.get("KITH_RELEASE", ROOT / "build"), ROOT / "build/operator")
-    known = {fault.replay for fault in known_faults()}
-    with ThreadPoolExecutor(CLUSTERS) as pool:
-        return story(*(replay_step(runner, path, pool.submit(runner.replay, path))
-                       for path in sorted(REPLAYS.iterdir()) if path.stem not in known))
+    replay.__doc__ = path.read_text().splitlines()[0].lstrip("# ")
+    return story(replay)
 
 
 if __name__ == "__main__":
-    finish(main)
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    finish(lambda: main(REPLAYS / f"{sys.argv[1]}.steps"))

@@ -148,7 +148,9 @@ class Selection(unittest.TestCase):
     def test_no_cluster_test_is_too_deep_to_be_found(self):
         top = pathlib.Path(testplan.ROOT, "test")
         files = {str(path.relative_to(top)) for name in ("test_*.py", "long_*.py") for path in (top / "cluster").rglob(name)}
-        self.assertEqual(self.names("cluster"), files)
+        replays = {f"{testplan.OPERATOR}/{path.stem}" for path in pathlib.Path(testplan.ROOT, testplan.REPLAYS).iterdir()}
+        known = {f"{testplan.OPERATOR}/{row[0]}" for row in testplan.rows(testplan.KNOWN_FAULTS)}
+        self.assertEqual(self.names("cluster"), files - {testplan.OPERATOR} | replays - known)
 
     def test_cached_bytecode_is_not_a_test(self):
         with tempfile.TemporaryDirectory() as root, mock.patch.object(testplan, "ROOT", root):
@@ -168,7 +170,7 @@ class Selection(unittest.TestCase):
 
     def test_the_plan_names_only_tests_that_exist(self):
         self.assertLessEqual(testplan.USE_MESH_ADDRESSES | testplan.NEED_RELEASE | set(testplan.TEST_UPGRADES),
-                             self.names("quick", "long", "slow"))
+                             self.names("quick", "long", "slow") | {testplan.OPERATOR})
 
     def test_a_single_test_gets_all_of_its_builds(self):
         for name in [*testplan.FURTHER_BUILDS, "cluster/long_stack_upgrade.py"]:
@@ -208,7 +210,7 @@ class ChangedAreas(unittest.TestCase):
         table = testplan.rows(changed_areas.AREAS)
         self.assertEqual([row[0] for row in table if not os.path.isdir(os.path.join(testplan.ROOT, row[0]))], [])
         self.assertEqual(set(changed_areas.areas_of("src/lib/base/buf.c", table)),
-                         {os.path.dirname(test.name) for test in testplan.tests(["cluster"], "build-test")})
+                         {os.path.dirname(test.name) for test in testplan.tests(["cluster"], "build-test")} - {testplan.OPERATOR})
 
 
 class Repeats(unittest.TestCase):
