@@ -126,6 +126,8 @@ def run(name: str, command: list[str], resume: bool) -> int:
         today = datetime.datetime.now(datetime.UTC).date()
         write(Record(name, result, first_commit, str(today), f"{(time.monotonic() - start) / 60:.1f}"))
         note = "recorded in " + RESULTS
+        if result == PASSED:  # or a later --resume would record a pass without running anything
+            finished.path.unlink(missing_ok=True)
     print(f"soak {name}: {result}; {note}", flush=True)
     return int(result == FAILED)
 

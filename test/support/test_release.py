@@ -116,6 +116,8 @@ class Release(unittest.TestCase):
         self.commit(begin)
         self.commit("SOAK='test -s $KITH_JOURNAL' scripts/soak --resume slow")
         self.assertRegex((self.tree / RESULTS).read_text(), rf"\nslow\tpassed\t{first}\t\S+\t10\.\d\n")
+        self.assertFalse((self.tree / "build/soak-slow.journal").exists())
+        self.commit(begin)
         self.commit("SOAK='test ! -e $KITH_JOURNAL' scripts/soak slow")
         self.shell("echo unit/a passed 0123456789ab 1 >build/soak-slow.journal")
         self.assertIn("not in the history", self.shell("scripts/soak --resume slow", fails=True))
