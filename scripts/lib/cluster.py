@@ -171,9 +171,8 @@ class Peer:
         return self
 
     def anonymous_kib(self):
-        """Resident heap and stacks. VmRSS would include the program's text, which kithd drops and reads again."""
-        with open("/proc/%d/status" % self.pid) as f:
-            return next(int(line.split()[1]) for line in f if line.startswith("RssAnon"))
+        """Resident heap and stacks. Rss would include the program's text, which kithd drops and reads again."""
+        return round(1024 * procfs.memory_mib(self.pid, "Anonymous"))
 
     def report_crashes(self):
         for process in self.started:

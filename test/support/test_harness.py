@@ -290,17 +290,17 @@ class Skips(unittest.TestCase):
 
 class Resuming(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.enterContext(mock.patch("suites.say"))
         self.enterContext(mock.patch.dict(os.environ, {"PATH": os.environ["PATH"]}, clear=True))
 
     def part(self, commit, unmodified=True, **statuses):
         """The tests that ran, and the tally."""
-        ran = self.folder / "ran"
+        ran = self.directory / "ran"
         ran.write_text("")
         tests = [shell("unit/" + name, f"echo {name} >>{ran}; exit {status}") for name, status in statuses.items()]
         with mock.patch("evidence.head", return_value=commit), mock.patch("evidence.is_unmodified", return_value=unmodified):
-            total, _ = suites.run_tests(tests, journal.Journal(self.folder / "journal"))
+            total, _ = suites.run_tests(tests, journal.Journal(self.directory / "journal"))
         return sorted(ran.read_text().split()), (total.passed, total.failed)
 
     def test_a_failed_test_is_repeated_only_on_a_later_commit(self):
