@@ -2,6 +2,7 @@
 
     evidence.py run NAME COMMAND...    runs the soak's command, and records its result
     evidence.py resume NAME COMMAND... the same, but it keeps the soak's journal of finished tests
+    evidence.py part NAME COMMAND...   inside a soak: runs one of its parts, unless the journal has its result
     evidence.py missing NAME...        prints those that lack evidence, each with the reason
 
 A result names the commit that it tested, so a run in a modified checkout is not recorded. A run that was narrowed by a variable
@@ -83,6 +84,20 @@ def note_test(finished: journal.Journal, test: str, passed: bool, commit: str) -
         finished.add(test, passed, commit)
 
 
+def run_part(name: str, command: list[str]) -> int:
+    """For a soak that does not go through scripts/test. With `scripts/soak --unrecorded`, there is no journal."""
+    if journal.VARIABLE not in os.environ:
+        return subprocess.call(command)
+    finished, commit = journal.Journal(Path(os.environ.pop(journal.VARIABLE))), head()
+    passed = finished.results(commit).get(name)
+    if passed is not None:
+        print(f"{name} has passed already" if passed else f"failed: {name}, earlier on this commit. Commit a fix, or begin a new run")
+        return int(not passed)
+    passed = subprocess.call(command) == 0
+    note_test(finished, name, passed, commit)
+    return int(not passed)
+
+
 def result_of(command: list[str], finished: journal.Journal) -> str:
     """Passes the output on. A soak exits with 0 although it skips what the machine cannot run."""
     skipped = False
@@ -154,6 +169,8 @@ def main(arguments: list[str]) -> int:
     match arguments:
         case ["run" | "resume" as verb, name, *command] if command:
             return run(name, command, resume=verb == "resume")
+        case ["part", name, *command] if command:
+            return run_part(name, command)
         case ["missing", *names] if names:
             records = read()
             for name in names:

@@ -122,6 +122,17 @@ class Release(unittest.TestCase):
         self.shell("echo unit/a passed 0123456789ab 1 >build/soak-slow.journal")
         self.assertIn("not in the history", self.shell("scripts/soak --resume slow", fails=True))
 
+    def test_a_resumed_run_skips_the_seeds_that_have_passed(self):
+        program = self.tree / "build/test/test-peer-ballot"
+        program.parent.mkdir()
+        program.write_text('#!/bin/sh -e\n[ "$KITH_SEED" != "${BAD-}" ]\nseq $KITH_SEED $((KITH_SEED + KITH_SEEDS - 1)) >>build/seeds\n')
+        program.chmod(0o755)
+        self.shell("BAD=1001 scripts/soak ballot", fails=True)
+        self.assertIn("earlier on this commit", self.shell("scripts/soak --resume ballot", fails=True))
+        self.commit("awk '$1 <= 1000' build/seeds >build/passed && mv build/passed build/seeds")
+        self.assertIn("soak ballot: passed; recorded", self.shell("scripts/soak --resume ballot"))
+        self.assertEqual(sorted(map(int, (self.tree / "build/seeds").read_text().split())), list(range(1, 10001)))
+
     def test_results_of_other_releases_and_branches_do_not_count(self):
         self.commit("echo $(git rev-parse HEAD~) 8.0.0 >test/compat/released")
         self.expect_refusal("has not run since the previous release")
