@@ -21,6 +21,7 @@ from collections.abc import Iterator
 REAL_TIME_SHARE = 0.6  # of the CPUs. The rest absorbs the bursts that an average hides
 REAL_TIME_JOBS_PER_CPU = 5
 BATCH_NICE = 10
+CLEANUP_S = 60  # from the SIGINT at a job's timeout until SIGKILL
 
 
 @dataclasses.dataclass
@@ -61,10 +62,10 @@ class Running:
         self.started = time.monotonic()
         self.timed_out = False
         command = ["nice", "-n", str(BATCH_NICE), *job.command] if low_priority else job.command
-        try:
+        try:  # a shell's background job ignores SIGINT, and the job would inherit that
             self.process = subprocess.Popen(command, cwd=job.directory, env={**os.environ, **job.environment},
                                             stdin=subprocess.DEVNULL, stdout=self.output, stderr=subprocess.STDOUT,
-                                            start_new_session=True)
+                                            start_new_session=True, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         except OSError:
             self.output.close()
             raise
@@ -93,11 +94,17 @@ class Running:
             os.killpg(self.process.pid, number)
 
     def enforce_timeout(self) -> None:
-        if time.monotonic() - self.started > self.job.timeout_s:
+        """Daemons have sessions of their own, so only the test can stop them. Python also prints where it was interrupted."""
+        overdue_s = time.monotonic() - self.started - self.job.timeout_s
+        if overdue_s > 0 and not self.timed_out:
             self.timed_out = True
+            self.signal(signal.SIGINT)
+        elif overdue_s > CLEANUP_S:
             self.signal(signal.SIGKILL)
 
     def result(self) -> Result:
+        if self.timed_out:
+            self.signal(signal.SIGKILL)  # the rest of its process group
         _, status, usage = os.wait4(self.process.pid, 0)
         self.process.returncode = os.waitstatus_to_exitcode(status)
         os.close(self.pidfd)
@@ -106,7 +113,8 @@ class Running:
             output = self.output.read().decode(errors="replace")
         if self.timed_out:
             output += f"\nkilled after the timeout of {self.job.timeout_s:g} s\n"
-        return Result(self.job, self.process.returncode, output, time.monotonic() - self.started, usage.ru_utime + usage.ru_stime)
+        return Result(self.job, self.process.returncode or int(self.timed_out), output, time.monotonic() - self.started,
+                      usage.ru_utime + usage.ru_stime)
 
 
 def fits(job: Job, running: list[Job], cpus: int) -> bool:

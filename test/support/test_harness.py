@@ -110,6 +110,28 @@ class Scheduler(unittest.TestCase):
         self.assertNotEqual(result.status, 0)
         self.assertIn("timeout", result.output)
 
+    def test_a_timeout_lets_a_test_stop_its_daemons_and_shows_where_it_hung(self):
+        program = """import os, subprocess, time
+def hang():
+    time.sleep(60)
+daemon = subprocess.Popen(['sleep', '60'], start_new_session=True)
+try:
+    open('started', 'w').close()
+    hang()
+finally:
+    daemon.kill()
+    print('daemon:', daemon.wait())"""
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        job = Job("a", [sys.executable, "-c", program], directory, 60)
+        with mock.patch("time.monotonic", lambda: 61 * os.path.exists(directory + "/started")):
+            self.assertRegex(results(job)["a"].output, r"(?s)(?=.*daemon: -9).* in hang\n.*timeout of 60 s")
+
+    def test_a_job_cannot_ignore_its_timeout(self):
+        self.enterContext(mock.patch("scheduler.CLEANUP_S", 1))
+        for trap in ("''", "'exit 0'"):
+            result = results(shell("a", f"trap {trap} INT; sleep 600", timeout_s=0.1))["a"]
+            self.assertNotEqual(result.status, 0, trap)
+
     def test_a_failed_prerequisite_fails_the_job_without_running_it(self):
         result = results(shell("build", "false"), shell("a", "echo ran", after=("build",)))["a"]
         self.assertEqual((result.status, result.output), (1, "not run, because it needs build"))
