@@ -177,7 +177,7 @@ class Server:
             raise RuntimeError(f"the disks of {self.name} are still in use")
 
     def release_disks(self) -> bool:
-        """A process that was killed between losetup and mount leaves the loop device of its pool attached."""
+        """In 0.4.0 and earlier, a task that is killed between losetup and mount leaves the loop device of its pool attached."""
         loops = json.loads(sh("losetup", "--json", "--output", "NAME,MAJ:MIN,BACK-MAJ:MIN,BACK-FILE") or "{}").get("loopdevices", [])
         own = {loop["maj:min"].strip() for loop in loops if f"{self.data.parent.name}/{self.name}." in (loop["back-file"] or "")}
         for loop in loops:

@@ -11,6 +11,7 @@ kith_storage = static_library(
         'expiry.c',
         'live_wal.c',
         'local_copy.c',
+        'loop_device.c',
         'pausing.c',
         'pool.c',
         'pool_changes.c',

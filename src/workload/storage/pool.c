@@ -4,6 +4,7 @@
 #include "lib/os/file.h"
 #include "workload/runtime/data_disk.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/loop_device.h"
 #include "workload/storage/pool_plain.h"
 #include "workload/storage/subprocess.h"
 
@@ -114,60 +115,22 @@ static bool create_image(struct pool *p)
     return ok;
 }
 
-/* Uses --nooverlap, because another mount namespace may still have the image mounted, and two loop devices would
- * corrupt it. Retries without direct I/O, which some file systems lack. Returns the device, or NULL. */
-static const char *attach_loop_device(struct pool *p)
-{
-    struct arena *mem = &p->job->mem;
-    const char *argv[] = {
-        "losetup", "--find",         "--show", "--nooverlap", "--sector-size=4096",
-        p->image,  "--direct-io=on", NULL};
-    struct subprocess losetup = {.argv = argv};
-
-    if (subprocess_run(&losetup, mem) != 0) {
-        argv[sizeof(argv) / sizeof(*argv) - 2] = NULL;
-        subprocess_run(&losetup, mem);
-    }
-    char *device = arena_str(mem, losetup.output);
-
-    device[strcspn(device, "\n")] = '\0';
-    if (losetup.status == 0)
-        return device;
-    backup_job_fail(p->job, "no loop device for the pool: %s", subprocess_reason(&losetup, mem));
-    return NULL;
-}
-
-/* Lets the kernel detach the device when its last user is gone. This precedes the mount, during which a task can be
- * killed: the device would otherwise keep the space of a deleted pool. */
-static bool set_autoclear(int loop)
-{
-    struct loop_info64 info;
-
-    if (ioctl(loop, LOOP_GET_STATUS64, &info) != 0)
-        return false;
-    info.lo_flags |= LO_FLAGS_AUTOCLEAR;
-    return ioctl(loop, LOOP_SET_STATUS64, &info) == 0;
-}
-
 static bool mount_image(struct pool *p)
 {
-    const char *device = attach_loop_device(p);
+    struct loop_device loop;
+    int error = loop_device_open(&loop, p->image);
 
-    if (!device)
-        return false;
-    int loop = open(device, O_RDONLY | O_CLOEXEC);
-    bool autoclear = loop >= 0 && set_autoclear(loop);
-    bool ok = mount(device, p->root, "btrfs", MS_NOATIME, "nodiscard") == 0;
+    if (error)
+        return backup_job_fail(p->job, "no loop device for the pool %s: %s", p->image,
+                               strerror(-error));
+    bool ok = mount(loop.path, p->root, "btrfs", MS_NOATIME, "nodiscard") == 0;
 
     if (!ok && errno == ENODEV)
         backup_job_fail(p->job, "this host's kernel has no btrfs: try `modprobe btrfs`");
     else if (!ok)
         backup_job_fail(p->job, "cannot mount %s: %s; `dmesg` has the cause", p->image,
                         strerror(errno));
-    if (loop >= 0 && !autoclear) /* this has the same effect on a busy device */
-        (void)ioctl(loop, LOOP_CLR_FD);
-    if (loop >= 0)
-        close(loop);
+    close(loop.fd);
     return ok;
 }
 

@@ -66,7 +66,7 @@ const char *pool_plain_detect_reason(struct pool *p, bool is_on_btrfs)
         return "the kernel has no btrfs";
     if (error == EPERM)
         return "kithd may not mount file systems";
-    return lacks_program(p, "losetup") || lacks_loop_device(p) ? "there is no loop device" : NULL;
+    return lacks_loop_device(p) ? "there is no loop device" : NULL;
 }
 
 /* ---- the pool ---- */

@@ -226,7 +226,7 @@ class DiskHost(Peer):
         sh("mount", "-o", self.options, self.data + ".img", self.data)
 
     def detach_pool(self) -> None:
-        """A task that was killed before its mount has left a loop device. One in use is detached after its last user."""
+        """In 0.4.0 and earlier, a task that is killed before its mount leaves a loop device. One in use is detached afterwards."""
         for line in sh("losetup", "--associated", self.pool + ".img").splitlines():
             subprocess.run(["losetup", "--detach", line.partition(":")[0]], capture_output=True, check=False)
 
