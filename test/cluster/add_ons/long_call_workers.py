@@ -103,6 +103,18 @@ def collect_runs(client: Nats, function: str) -> set[bytes]:
     return {client.request(function, b"1").payload for _ in range(30)}
 
 
+def cache_state(operator: Nats) -> dict[str, Any]:
+    """Empty without a response. While the server reloads its accounts, JetStream loses requests or has no responders."""
+    timeout = operator.socket.gettimeout()
+    operator.socket.settimeout(3)
+    try:
+        return dict(operator.stream("STREAM.INFO.KITH-CACHE")["state"])
+    except (TimeoutError, json.JSONDecodeError):
+        return {}
+    finally:
+        operator.socket.settimeout(timeout)
+
+
 def replicas_share_cached_results(cluster: Cluster) -> None:
     """The instances of `run: {function}` share results, until a restart. No other service reads or writes these."""
     peer = cluster.peers[0]
@@ -110,11 +122,12 @@ def replicas_share_cached_results(cluster: Cluster) -> None:
         expect("the streams, while no function is pure", operator.stream("STREAM.NAMES")["streams"] or [], [])
         for name, count in ("rate", 3), ("rival", 1):
             apply(cluster, name, {"shop." + name: {"pure": True}}, count=count)
-        wait("the cache", lambda: operator.stream("STREAM.INFO.KITH-CACHE"), 30)
+        connect_as(cluster, "rival").socket.close()  # the last reload, which could otherwise lose the result that is stored below
+        wait("the cache", lambda: cache_state(operator), 30)
         wait("all instances", lambda: len({json.loads(operator.request("$SRV.PING.rate").payload or "{}").get("id", "")
                                            for _ in range(50)} - {""}) == 3, 60)
         before = {wait("the first result", lambda: web.request("shop.rate", b"1").payload, 60)}
-        wait("that it is stored", lambda: operator.stream("STREAM.INFO.KITH-CACHE")["state"]["messages"], 30)
+        wait("that it is stored", lambda: cache_state(operator).get("messages"), 30)
         expect("the results of all instances", collect_runs(web, "shop.rate"), before)
         with connect_as(cluster, "rival") as rival:
             for subject in "$KITH.cache.rate.a", "$KITH.cache.a", GET, GET + ".$KITH.cache.rate.*", GET + ".$KITH.cache.*.*":
