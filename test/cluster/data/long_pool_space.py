@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """A pool grows after a refusal, and gives space back when its disk is nearly full."""
+import fcntl
 import os
 import subprocess
 import sys
@@ -11,8 +12,9 @@ from copy_lab import CopyCluster, sh  # noqa: E402
 
 
 def fill(peer, left_mib):
-    disk = os.statvfs(peer.data)
-    sh("fallocate", "--length", str(disk.f_bavail * disk.f_frsize - (left_mib << 20)), peer.data + "/filler")
+    disk, filler = os.statvfs(peer.data), peer.data + "/filler"
+    taken = os.path.getsize(filler) if os.path.exists(filler) else 0
+    sh("fallocate", "--length", str(taken + disk.f_bavail * disk.f_frsize - (left_mib << 20)), filler)
 
 
 def a_refusal_enlarges_the_pool(cluster):
@@ -21,9 +23,13 @@ def a_refusal_enlarges_the_pool(cluster):
     cluster.deploy(cluster.db, data={"copies": 1, "every": "2s"})
     cluster.db.await_writer(1)
     cluster.await_protected("db", "manual")
+    lock = os.open(os.path.dirname(cluster.peers[0].pool), os.O_RDONLY)
+    fcntl.flock(lock, fcntl.LOCK_EX)  # or Kith may enlarge the pool in time for the first attempt
     length = os.path.getsize(cluster.peers[0].pool + ".img") + (100 << 20)  # its size depends on how fast the first writes came
     allocate = ["fallocate", "--length", str(length), cluster.files("db") + "/large"]
-    expect("the first attempt", subprocess.run(allocate, capture_output=True, check=False).returncode, 1)
+    status = subprocess.run(allocate, capture_output=True, check=False).returncode
+    os.close(lock)
+    expect("the first attempt", status, 1)
     wait("the event", lambda: "ran out of space" in cluster.run("events", "-n", "100"), 30, 0.5)
     wait("the status", lambda: "db: its pool recently ran out of space" in cluster.run("status", check=False).stdout, 30, 0.5)
     wait("a larger pool", lambda: os.statvfs(cluster.peers[0].pool).f_bavail * 4096 > max(length, 2 << 30), 30)
@@ -34,8 +40,15 @@ def a_refusal_enlarges_the_pool(cluster):
 def the_pool_shrinks(cluster):
     """The database keeps running, and has all its commits after a power loss."""
     home = cluster.peers[0]
-    fill(home, 1000)
-    wait("a smaller image", lambda: os.path.getsize(home.pool + ".img") < 2 << 30, 240, 0.2)
+
+    def has_shrunk():
+        """A pool hurries only while its disk is nearly full, and one of over 4 GiB relieves that before it is small."""
+        if os.path.getsize(home.pool + ".img") < 2 << 30:
+            return True
+        fill(home, 1000)
+        return False
+
+    wait("a smaller image", has_shrunk, 240, 0.2)
     expect("starts", len(cluster.db.writers), 1)
     home.lose_power()
     sh("btrfs", "check", "--readonly", home.pool + ".img")
