@@ -131,6 +131,7 @@ finally:
         for trap in ("''", "'exit 0'"):
             result = results(shell("a", f"trap {trap} INT; sleep 600", timeout_s=0.1))["a"]
             self.assertNotEqual(result.status, 0, trap)
+            self.assertLess(result.seconds, 600, trap)
 
     def test_a_failed_prerequisite_fails_the_job_without_running_it(self):
         result = results(shell("build", "false"), shell("a", "echo ran", after=("build",)))["a"]

@@ -12,25 +12,33 @@
 #define SECTOR_BYTES 4096
 #define ATTEMPTS     100 /* other programs may take a free device first */
 
-/* The open descriptor keeps the device attached, so what this has checked stays true. */
-static bool open_if_backed_by(struct loop_device *ret, const char *path, const struct stat *image)
+/* Other errors mean that the device is unused, or is someone else's and forbidden or broken. */
+static int inspection_error(int error)
+{
+    return error == ENOMEM || error == EMFILE || error == ENFILE || error == EINTR ? -error
+                                                                                   : -ENXIO;
+}
+
+/* -ENXIO if it is not the image's. The open descriptor keeps the device attached, so the result stays true. */
+static int open_if_backed_by(struct loop_device *ret, const char *path, const struct stat *image)
 {
     struct loop_info64 info;
 
     ret->fd = open(path, O_RDONLY | O_CLOEXEC);
     if (ret->fd < 0)
-        return false;
-    if (ioctl(ret->fd, LOOP_GET_STATUS64, &info) != 0 || info.lo_device != image->st_dev ||
-        info.lo_inode != image->st_ino) {
+        return inspection_error(errno);
+    int error = ioctl(ret->fd, LOOP_GET_STATUS64, &info) != 0 ? inspection_error(errno) : 0;
+
+    if (error || info.lo_device != image->st_dev || info.lo_inode != image->st_ino) {
         close(ret->fd);
-        return false;
+        return error ? error : -ENXIO;
     }
     if (!(info.lo_flags & LO_FLAGS_AUTOCLEAR)) { /* as losetup leaves it */
         info.lo_flags |= LO_FLAGS_AUTOCLEAR;
         (void)ioctl(ret->fd, LOOP_SET_STATUS64, &info);
     }
     (void)snprintf(ret->path, sizeof(ret->path), "%s", path);
-    return true;
+    return 0;
 }
 
 /* -ENXIO if the image has no device. */
@@ -38,18 +46,16 @@ static int open_attached(struct loop_device *ret, int image_fd)
 {
     struct stat image;
     glob_t devices = {0};
-    bool found = false;
+    int error = -ENXIO;
 
     if (fstat(image_fd, &image) != 0)
         return -errno;
     int status = glob("/dev/loop[0-9]*", GLOB_ERR, NULL, &devices);
 
-    for (size_t k = 0; status == 0 && !found && k < devices.gl_pathc; k++)
-        found = open_if_backed_by(ret, devices.gl_pathv[k], &image);
+    for (size_t k = 0; status == 0 && error == -ENXIO && k < devices.gl_pathc; k++)
+        error = open_if_backed_by(ret, devices.gl_pathv[k], &image);
     globfree(&devices);
-    if (found)
-        return 0;
-    return status == 0 || status == GLOB_NOMATCH ? -ENXIO : -EIO;
+    return status == 0 || status == GLOB_NOMATCH ? error : -EIO;
 }
 
 /* Linux before 5.8 lacks LOOP_CONFIGURE, and needs a call for each setting. */

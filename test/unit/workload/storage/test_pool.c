@@ -31,16 +31,17 @@ struct task {
 
 enum outcome : char { OUTCOME_FAILED, OUTCOME_MOUNTED, OUTCOME_UNSUPPORTED };
 
-static bool lacks_loop_configure;
+static unsigned long failing_request;
+static int failing_errno;
 
 int __real_ioctl(int fd, unsigned long request, void *argument);
 int __wrap_ioctl(int fd, unsigned long request, void *argument);
 
 int __wrap_ioctl(int fd, unsigned long request, void *argument)
 {
-    if (!lacks_loop_configure || request != LOOP_CONFIGURE)
+    if (request != failing_request)
         return __real_ioctl(fd, request, argument);
-    errno = EINVAL;
+    errno = failing_errno;
     return -1;
 }
 
@@ -210,9 +211,31 @@ static void mounts_in_two_namespaces_share_one_loop_device(void **state)
     temp_dir_remove(&data);
 }
 
+static void a_failed_search_attaches_no_second_device(void **state)
+{
+    struct temp_dir data;
+
+    (void)state;
+    create_pool_or_skip(&data);
+    struct task first = start_task(data.path);
+
+    assert_int_equal(await_outcome(first), OUTCOME_MOUNTED);
+    failing_request = LOOP_GET_STATUS64;
+    failing_errno = ENOMEM;
+    struct task second = start_task(data.path);
+
+    failing_request = 0;
+    assert_int_equal(await_outcome(second), OUTCOME_FAILED);
+    assert_int_equal(count_devices(data.path, "size", ""), 1);
+    kill_task(first);
+    kill_task(second);
+    temp_dir_remove(&data);
+}
+
 static void the_same_holds_before_linux_5_8(void **state)
 {
-    lacks_loop_configure = true;
+    failing_request = LOOP_CONFIGURE;
+    failing_errno = EINVAL;
     mounts_in_two_namespaces_share_one_loop_device(state);
 }
 
@@ -222,6 +245,7 @@ int main(void)
         cmocka_unit_test(a_killed_task_leaves_no_loop_device),
         cmocka_unit_test(a_device_that_losetup_has_left_is_reused_and_released),
         cmocka_unit_test(mounts_in_two_namespaces_share_one_loop_device),
+        cmocka_unit_test(a_failed_search_attaches_no_second_device),
         cmocka_unit_test(the_same_holds_before_linux_5_8),
     };
 
