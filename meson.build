@@ -3,7 +3,7 @@
 project(
     'kith',
     'c',
-    version: '0.4.0',
+    version: '0.5.0',
     license: 'MIT',
     meson_version: '>= 1.0.0',
     default_options: [

@@ -30,7 +30,7 @@ spec:
       terminationGracePeriodSeconds: 90 # other hosts take over within 30 s, then the services stop
       containers:
         - name: kithd
-          image: registry.example/kith:0.4.0 # built by deploy/container/build
+          image: registry.example/kith:0.5.0 # built by deploy/container/build
           args: [--bind, $(NODE_IP)]
           # securityContext: {privileged: true} is for services with limits, and for those that are images.
           env:
