@@ -6,6 +6,7 @@
 #include "lib/base/copy_limits.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
+#include "lib/os/log.h"
 #include "workload/runtime/storage_layout.h"
 
 #include <unistd.h>
@@ -50,7 +51,13 @@ static void on_shrunk(void *arg, const struct event_data_moved *e)
     struct pool_watch *w = arg;
 
     w->shrinking = false;
-    if (e && e->why.len)
+    if (!e)
+        return;
+    if (e->why.len && !w->shrink_failed)
+        log_line(LOG_WARN_, "the pool keeps its unused space for now: " BYTES_FMT,
+                 BYTES_ARG(e->why));
+    w->shrink_failed = e->why.len > 0;
+    if (w->shrink_failed)
         w->needed_us = clock_now_us();
 }
 

@@ -24,6 +24,7 @@ struct pool_watch { /* The caller sets the first three fields, which are borrowe
     uint64_t used_bytes;         /* at that time */
     uint64_t full_bytes; /* the size at which the pool was reported as full; 0: it is not full */
     bool growing, shrinking;
+    bool shrink_failed; /* the last attempt failed, and the log says so */
 };
 
 /* Starts watching. Call it whenever a pool task starts. */

@@ -4,6 +4,7 @@ import fcntl
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
@@ -35,6 +36,16 @@ def a_refusal_enlarges_the_pool(cluster):
     wait("a larger pool", lambda: os.statvfs(cluster.peers[0].pool).f_bavail * 4096 > max(length, 2 << 30), 30)
     sh("sh", "-c", '"$@" && rm "$4"', "sh", *allocate)
     wait("the alert", lambda: any("ran out of space" in alert["text"] for alert in cluster.peers[1].ask("alerts")), 180, 1)
+
+
+def a_failure_to_shrink_is_logged(cluster):
+    home = cluster.peers[0]
+    sh("chattr", "+a", home.pool + ".img")  # its loop device has it open already
+    try:
+        fill(home, 1000)
+        wait("the cause", lambda: "keeps its unused space for now: cannot lock" in Path(home.log).read_text(), 120, 0.5)
+    finally:
+        sh("chattr", "-a", home.pool + ".img")
 
 
 def the_pool_shrinks(cluster):
@@ -70,7 +81,8 @@ def main():
     with CopyCluster(2, disks={2: ("40G", "ext4")}) as cluster:
         cluster.db = cluster.bank("db")
         cluster.start().wait_alive(60)
-        return story(*on(cluster, a_refusal_enlarges_the_pool, the_pool_shrinks, older_snapshots_make_room))
+        return story(*on(cluster, a_refusal_enlarges_the_pool, a_failure_to_shrink_is_logged, the_pool_shrinks,
+                         older_snapshots_make_room))
 
 
 if __name__ == "__main__":
