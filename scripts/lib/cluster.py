@@ -126,6 +126,11 @@ def has_private_networks():
     return os.readlink("/proc/thread-self/ns/net") == FIRST_NETWORK and any(name == "kith0" for _, name in socket.if_nameindex())
 
 
+def is_before_0_5(build: str) -> bool:
+    """Whether the directory has the programs of release 0.4.0 or earlier, which lack kith-dns."""
+    return not os.path.exists(os.path.join(build, "kith-dns"))
+
+
 class Peer:
     """One kithd: its folder, its address, its process while it runs."""
 
@@ -136,6 +141,7 @@ class Peer:
         self.addr = cluster.address(number)
         self.data = os.path.join(cluster.folder, self.name)
         self.log = os.path.join(cluster.folder, self.name + ".log")
+        self.has_run_before_0_5 = False
         self.process = None
         self.started = []  # all its processes so far
 
@@ -161,7 +167,8 @@ class Peer:
         os.makedirs(self.data, mode=0o755, exist_ok=True)
         env = {"ASAN_OPTIONS": SANITIZER, **os.environ}
         command = self.command(*flags)
-        if any(word.endswith("/kithd") and not os.path.exists(word.removesuffix("d") + "-dns") for word in map(str, command)):
+        if any(word.endswith("/kithd") and is_before_0_5(os.path.dirname(word)) for word in map(str, command)):
+            self.has_run_before_0_5 = True
             for pid in self.dns_servers():  # as the package does before a downgrade
                 os.kill(pid, signal.SIGKILL)
         with open(self.log, "ab") as log:

@@ -17,6 +17,7 @@ import uuid
 from collections.abc import Iterator
 from pathlib import Path
 
+from cluster import is_before_0_5
 from copy_lab import FS_IOC_SHUTDOWN, WITHOUT_FLUSH, sh
 from lab import wait
 
@@ -80,6 +81,7 @@ class Server:
         self.disks = {directory / f"{self.name}.{n}.img": path for n, path in enumerate([self.data, self.data / "data"][:disks])}
         self.init = 0  # the pid of its process 1; 0 while it is off
         self.hung = ""
+        self.has_run_before_0_5 = False
         self.flags: list[str] = []  # for kithd
         self.faults: set[str] = set()
         self.daemon: subprocess.Popen[bytes] | None = None  # None unless it should be running
@@ -112,6 +114,7 @@ class Server:
         self.faults &= {*DROPPED, "fill-disk", "wrong-clock"}  # a reboot does not end these
 
     def start_daemon(self) -> None:
+        self.has_run_before_0_5 |= is_before_0_5(self.build)
         library = self.data.with_name(CLOCK_LIBRARY)
         command = self.command("env", *[f"LD_PRELOAD={library}", f"FALSE_CLOCK={self.clock_file}"] * library.exists(),
                                f"{self.build}/kithd", "--data", str(self.data), "--name", self.name, "--bind", self.address,
@@ -181,7 +184,7 @@ class Server:
         loops = json.loads(sh("losetup", "--json", "--output", "NAME,MAJ:MIN,BACK-MAJ:MIN,BACK-FILE") or "{}").get("loopdevices", [])
         own = {loop["maj:min"].strip() for loop in loops if f"{self.data.parent.name}/{self.name}." in (loop["back-file"] or "")}
         for loop in loops:
-            if (loop["back-maj:min"] or "").strip() in own:
+            if self.has_run_before_0_5 and (loop["back-maj:min"] or "").strip() in own:  # a later version's leak is a failure
                 subprocess.run(["losetup", "--detach", loop["name"]], capture_output=True, check=False)
         return not own
 

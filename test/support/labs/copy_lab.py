@@ -233,7 +233,8 @@ class DiskHost(Peer):
     def unmount(self) -> None:
         """A task outlives its daemon for a moment. It may still attach the pool, or keep the disk mounted in its namespace."""
         def unmounted() -> bool:
-            self.detach_pool()
+            if self.has_run_before_0_5:  # a later version's leak must fail the test
+                self.detach_pool()
             return sh("umount", "--recursive", self.data) == ""
 
         wait("the disk of %s to be free" % self.name, unmounted, 60, 0.1)
