@@ -18,6 +18,7 @@ from sites import PATIENCE_S, Sites  # noqa: E402
 OLD_MOUNT, NEW_MOUNT = "/var/lib/postgresql/data", "/var/lib/postgresql"
 OWNER = "Shop Owner"
 FLAG = ("--upgrade-data", "db")
+GRACE = "2m"  # the last checkpoint can take over 10 s on a busy disk, and the replay after a kill would advance the sequence
 SSL_REQUEST = struct.pack("!II", 8, 80877103)
 # The check of `gate` holds a load up for as long as the volume has the file `hold`.
 SEED = r"""
@@ -74,7 +75,7 @@ class Database:
     def release(self, version, mount, *flags, **more):
         """Returns what a failed deploy has printed, and otherwise nothing."""
         db = {"image": self.references[version], "restart": "always", "environment": self.environment(), "ports": ["5432:5432"],
-              "command": "-c max_connections=30", "volumes": ["rows:" + mount],
+              "command": "-c max_connections=30", "volumes": ["rows:" + mount], "stop_grace_period": GRACE,
               "healthcheck": {"test": ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", OWNER, "-d", "postgres"], "interval": "1s",
                               "start_period": "5m", "start_interval": "1s"},
               "x-kith": {"data": {"sync": "postgres", "snapshots": 5}, "rollback": more.pop("rollback", "5m")}, **more}
@@ -144,7 +145,8 @@ class Applied(Database):
         service = {"service": self.name, "run": run, "env": self.environment(PGDATA=mount),
                    "files": {"/etc/plain.conf": "listen_addresses = '*'\njit = off\n"},
                    "check": {"exec": ["pg_isready", "-h", "127.0.0.1", "-U", OWNER, "-d", "postgres"], "every": "1s", "timeout": "30s"},
-                   "network": "private", "stop": {"signal": "INT"}, "mounts": [{"volume": self.volume, "at": mount}], **more}
+                   "network": "private", "stop": {"signal": "INT", "grace": GRACE}, "mounts": [{"volume": self.volume, "at": mount}],
+                   **more}
         return self.failure_of("apply", self.site.service_file(service), "--wait", "--timeout", f"{PATIENCE_S}s", *flags)
 
 
@@ -157,7 +159,7 @@ class Saved(Database):
         db = {"image": self.references[version], "environment": self.environment(PGDATA=pgdata), "volumes": ["rows:" + mount],
               "healthcheck": {"test": ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", OWNER, "-d", "postgres"], "interval": "1s",
                               "start_period": "5m"},
-              "x-kith": {"backup": {"to": str(self.site.directory / "backups")}}, **more}
+              "stop_grace_period": GRACE, "x-kith": {"backup": {"to": str(self.site.directory / "backups")}}, **more}
         path = self.site.directory / "saved.yaml"
         path.write_text(json.dumps({"name": "saved", "services": {"db": db}, "volumes": {"rows": {}}}))
         return self.failure_of("deploy", "-f", str(path), *flags)
