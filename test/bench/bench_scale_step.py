@@ -20,13 +20,16 @@ PORT = 8080
 
 SERVER = """
 import http.server, sys, threading, time
-working = threading.Lock()  # one request at a time, as `at_once: 1` says
+# One request at a time, as `at_once: 1` says. With a sleep under the lock, each delay on a busy machine would cost capacity.
+lock, free_at = threading.Lock(), 0.0
 class Handler(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_): pass
     def do_GET(self):
+        global free_at
         if self.path == "/work":
-            with working:
-                time.sleep(0.1)
+            with lock:
+                done_at = free_at = max(free_at, time.monotonic()) + 0.1
+            time.sleep(max(0.0, done_at - time.monotonic()))
         self.send_response(200)
         self.end_headers()
         while self.path == "/stream":
