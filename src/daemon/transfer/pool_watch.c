@@ -54,8 +54,7 @@ static void on_shrunk(void *arg, const struct event_data_moved *e)
     if (!e)
         return;
     if (e->why.len && !w->shrink_failed)
-        log_line(LOG_WARN_, "the pool keeps its unused space for now: " BYTES_FMT,
-                 BYTES_ARG(e->why));
+        log_line(LOG_WARN_, "the pool has not shrunk: " BYTES_FMT "; retrying", BYTES_ARG(e->why));
     w->shrink_failed = e->why.len > 0;
     if (w->shrink_failed)
         w->needed_us = clock_now_us();

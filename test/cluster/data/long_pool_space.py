@@ -43,7 +43,7 @@ def a_failure_to_shrink_is_logged(cluster):
     sh("chattr", "+a", home.pool + ".img")  # its loop device has it open already
     try:
         fill(home, 1000)
-        wait("the cause", lambda: "keeps its unused space for now: cannot lock" in Path(home.log).read_text(), 120, 0.5)
+        wait("the cause", lambda: "the pool has not shrunk: cannot lock" in Path(home.log).read_text(), 120, 0.5)
     finally:
         sh("chattr", "-a", home.pool + ".img")
 
