@@ -106,6 +106,14 @@ static void send_data(struct stream *s, const void *data, size_t len, kith_time 
     pacer_record_sent(stream_shared_pacer(s), len, now_us);
 }
 
+void stream_send_position(struct stream *s, kith_time now_us)
+{
+    if (s->sent_eof)
+        send_end(s, /* half= */ true, /* why= */ NULL);
+    else
+        send_data(s, "", 0, now_us);
+}
+
 static void finish_sending(struct stream *s)
 {
     close_from_fd(s);

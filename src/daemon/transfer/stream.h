@@ -64,6 +64,10 @@ void stream_handle_frame(struct stream *s, const struct frame *frame, kith_time 
 /* Advertises the receive window to the remote side, in the message `stream_window`. */
 void stream_send_window(struct stream *s, kith_time now_us);
 
+/* Repeats the end of the sent data: as an empty frame, or as the EOF. The remote side then notices if the last frames
+ * were lost, which no later data would reveal while both users wait. */
+void stream_send_position(struct stream *s, kith_time now_us);
+
 /* Closes the stream and calls the user's ended(). With `notify`, also informs the remote side. `why` is NULL on
  * success. */
 void stream_close(struct stream *s, const char *why, bool notify);

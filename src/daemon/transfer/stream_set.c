@@ -409,6 +409,14 @@ static void on_bypass(void *arg)
 
 /* ---- timers ---- */
 
+/* A stream's own connection cannot lose frames without breaking. Gateways can, when their link changes. */
+static void send_keepalive(struct stream *s, kith_time now_us)
+{
+    stream_send_window(s, now_us);
+    if (is_bridged(s))
+        stream_send_position(s, now_us);
+}
+
 static void run_stream_timers(struct stream *s, kith_time now_us)
 {
     if (!s->established && now_us >= s->opened_us + STREAMS_OPEN_US)
@@ -421,7 +429,7 @@ static void run_stream_timers(struct stream *s, kith_time now_us)
         stream_close_retryable(s, "timed out waiting for data from the other side",
                                /* notify= */ true);
     else if (s->established && now_us >= s->last_sent_us + STREAMS_KEEPALIVE_US)
-        stream_send_window(s, now_us);
+        send_keepalive(s, now_us);
     if (now_us >= s->next_send_us)
         stream_pump(s, now_us);
 }

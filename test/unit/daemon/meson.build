@@ -41,6 +41,7 @@ unit_modules = [
     'telemetry/otlp_spans',
     'telemetry/protobuf',
     'telemetry/telemetry',
+    'transfer/bridged_stream',
     'transfer/bypass',
     'transfer/flow',
     'transfer/manifest',
