@@ -27,11 +27,13 @@ class Locks(Workload):
     name = "locks"
     session: ClassVar[dict[str, Any]] = {"TTL": "4s", "LockDelay": "0s", "Checks": []}
     safe_s = 4.0  # after a renewal was sent
+    hold_s: tuple[float, ...] = (0.2, 0.5, 1, 3, 8, 15)
+    share_at_home = 0.7  # of a holder's requests; the others go to any host
 
     def hold(self, client: int, session: str) -> None:
-        end = now() + random.choice([0.2, 0.5, 1, 3, 8, 15])
+        end = now() + random.choice(self.hold_s)
         while now() < end and not self.stop.wait(0.25):
-            host = client if random.random() < 0.7 else random.choice(HOSTS)
+            host = client if random.random() < self.share_at_home else random.choice(HOSTS)
             if self.http("renew", host, "PUT", f"/v1/session/renew/{session}", session=session).status == 404 and host == client:
                 return
             if random.random() < 0.4:
@@ -86,3 +88,5 @@ class HealthLocks(Locks):
 class OverconfidentLocks(Locks):
     """Control: a holder relies on its lock for much longer than the TTL."""
     name, is_control, safe_s = "overconfident-locks", True, 60.0
+    # Its session has to expire, which needs a holder that stays through a partition and reaches no other host.
+    hold_s, share_at_home = (20,), 1.0
