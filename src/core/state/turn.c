@@ -1,5 +1,6 @@
 #include "core/state/turn.h"
 
+#include "core/state/cluster_time.h"
 #include "core/wire/text.h"
 
 #include <stdarg.h>
@@ -12,6 +13,16 @@ struct ulid turn_ulid(struct turn *t)
     /* If this millisecond's ids are exhausted, use the next millisecond. */
     while (ulid_next(t->ulids, &id, wall_us, t->rng) != 0)
         wall_us += KITH_MS;
+    return id;
+}
+
+struct ulid turn_present_ulid(struct turn *t)
+{
+    struct ulid id = turn_ulid(t);
+    kith_time now_us = cluster_time_now(t->state);
+
+    if (ulid_ms(&id) > now_us / KITH_MS)
+        (void)ulid_next(&(struct ulid_source){0}, &id, now_us, t->rng);
     return id;
 }
 

@@ -75,6 +75,9 @@ struct turn {
 
 /* Returns a new ULID. It cannot fail: if a millisecond's ids are exhausted, it uses the next millisecond. */
 struct ulid turn_ulid(struct turn *t);
+/* Those ids only increase, so they stay in the future after the clock was ahead, until the daemon restarts. This one
+ * has the cluster's time instead, for a moment that other hosts compare their ids with. */
+struct ulid turn_present_ulid(struct turn *t);
 
 /* Sends an error response. */
 void turn_fail(struct turn *t, const struct incoming *in, enum fail_code code, const char *format,

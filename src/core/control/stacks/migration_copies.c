@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/snapshot_rows.h"
+#include "core/state/cluster_time.h"
 
 /* 0 if it has not completed. */
 static int64_t completed_ms(const struct service *s)
@@ -21,6 +22,23 @@ static int64_t completed_ms(const struct service *s)
     return last_ms;
 }
 
+/* Whether the time lies between the copy that a failover has promoted and that failover. A daemon's ids stay in the
+ * future after its clock was ahead, so the recorded loss stands in for such an id. */
+static bool is_in_failover_gap(const struct state *state, const struct volume *v, int64_t at_ms)
+{
+    const struct volume_pool *pool = &v->pool;
+    int64_t from_ms = ulid_ms(&pool->base), until_ms = ulid_ms(&pool->generation);
+
+    if (ulid_is_zero(&pool->base) || !ulid_is_zero(&pool->superseded) ||
+        !ulid_is_zero(&pool->replaced))
+        return false;
+    if (v->loss && cluster_time_is_future(state, from_ms))
+        from_ms = v->loss->from_ms;
+    if (v->loss && cluster_time_is_future(state, until_ms))
+        until_ms = v->loss->until_ms;
+    return from_ms < at_ms && at_ms < until_ms && !cluster_time_is_future(state, until_ms);
+}
+
 static enum migration_copy check_data(const struct catalog *c, const struct turn *t,
                                       const struct service *owner, int64_t ended_ms)
 {
@@ -31,10 +49,8 @@ static enum migration_copy check_data(const struct catalog *c, const struct turn
     if (!v)
         return MIGRATION_COPY_NOT_DUE;
     const struct volume_pool *pool = &v->pool;
-    bool has_failed_over = !ulid_is_zero(&pool->base) && ulid_is_zero(&pool->superseded) &&
-                           ulid_is_zero(&pool->replaced);
 
-    if (has_failed_over && ulid_ms(&pool->base) < ended_ms && ended_ms < ulid_ms(&pool->generation))
+    if (is_in_failover_gap(t->state, v, ended_ms))
         return MIGRATION_COPY_LOST;
     if (t->wall_us > ended_ms * KITH_MS + MIGRATION_COPY_WAIT ||
         pool->policy.interval_ms * KITH_MS > MIGRATION_COPY_WAIT / 2 ||

@@ -4,6 +4,7 @@
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/stack_holds.h"
+#include "core/control/catalog/standbys.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
@@ -132,6 +133,30 @@ static void outdate_snapshots(const struct set_ctx *ctx)
     pool_ops_write_row(ctx->w, &ctx->first->pool.set, &row);
 }
 
+static bool is_between(const struct ulid *id, const struct ulid *low, const struct ulid *high)
+{
+    return ulid_compare(low, id) < 0 && ulid_compare(id, high) < 0;
+}
+
+/* A mark from a clock that was ahead would outdate every snapshot to come. It moves to the present once no copy is
+ * left that only its date excludes. */
+static void redate_future_restore(const struct set_ctx *ctx, const struct copy_row *own)
+{
+    const struct catalog *c = &ctx->w->context->catalog;
+    const struct ulid *last = &ctx->w->turn->ulids->last;
+
+    if (ulid_ms(&own->restored) <= ctx->now_ms || ulid_compare(&own->restored, last) <= 0 ||
+        is_between(&own->snapshot.id, last, &own->restored))
+        return;
+    STANDBYS_FOREACH (id, c, ctx->first) {
+        struct copy_row row = standbys_read_row(c, ctx->first, id, &ctx->w->draft.mem);
+
+        if (is_between(&row.snapshot.id, last, &own->restored))
+            return;
+    }
+    outdate_snapshots(ctx);
+}
+
 static void take_snapshot(const struct set_ctx *ctx, struct task *task)
 {
     const struct volume *v = ctx->first;
@@ -246,6 +271,7 @@ static void snapshot_regularly(const struct set_ctx *ctx)
     if (ctx->first->state == VOLUME_STATE_COPYING)
         cooldown_us = task->paused_us * COPY_PAUSE_FACTOR_MOVING;
     publish_outcome(ctx, task);
+    redate_future_restore(ctx, &own);
     if (interval_us && !copy_home_may_be_replaced(ctx->w, ctx->first) &&
         volume_ctx_check_deadline(ctx->w, task->updated_us + cooldown_us) &&
         (pool_ops_is_task_due(ctx->w, task) ||

@@ -116,6 +116,14 @@ void cluster_isolate(struct world *w, unsigned node)
         w->nodes[node].cut_from[k] = w->nodes[k].cut_from[node] = k != node;
 }
 
+void cluster_advance_ids(struct world *w, unsigned node)
+{
+    struct node *n = &w->nodes[node];
+    struct ulid id;
+
+    assert_int_equal(ulid_next(&n->ulids, &id, w->now_us + 1000 * KITH_HOUR, &n->rng), 0);
+}
+
 void cluster_heal(struct world *w)
 {
     for (unsigned k = 0; k < w->nodes_n; k++)

@@ -26,6 +26,8 @@ void cluster_ask(struct world *w, unsigned node, enum volume_action action, cons
 void cluster_power_off(struct world *w, unsigned node);
 void cluster_isolate(struct world *w, unsigned node);
 void cluster_heal(struct world *w);
+/* Ids stay in the future after a clock is corrected, until the daemon restarts. This puts the host's there. */
+void cluster_advance_ids(struct world *w, unsigned node);
 
 /* As this node knows it; NULL: it does not. */
 const struct volume *cluster_volume(struct world *w, unsigned node, const char *name);

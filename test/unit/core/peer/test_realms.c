@@ -1,6 +1,8 @@
 /* Realms with an active and a standby cluster, 100 ms apart in virtual time. */
 #include "clusters.h"
 
+#include "core/control/catalog/realm_rows.h"
+#include "core/state/cluster_time.h"
 #include "core/wire/frame.h"
 #include "core/wire/gen/access.h"
 #include "core/wire/gen/alert.h"
@@ -379,6 +381,28 @@ static uint64_t until_fenced(struct clusters *w, unsigned at)
         clusters_run(w, 10 * KITH_MS);
     assert_int_not_equal(clusters_fence(w, at, "shop-one"), 0);
     return clusters_fence(w, at, "shop-one");
+}
+
+/* A takeover waits for snapshots whose ids follow its own, and other hosts make those. */
+static void a_takeover_is_dated_in_the_present_after_a_clock_was_ahead(void **)
+{
+    struct clusters *w = begin(26);
+    struct realm realm = {0};
+
+    w->late[A] = -1000 * KITH_HOUR;
+    clusters_apply_busy(w, A, "another", 82);
+    w->late[A] = 0;
+    clusters_run(w, KITH_MIN);
+    assert_int_equal(take(w, B, false), WIRE_DONE);
+    for (int k = 0; k < 1000 && ulid_is_zero(&realm.row.handover); k++) {
+        clusters_run(w, 10 * KITH_MS);
+        assert_true(
+            realm_rows_find(peer_state(w->all[A].peer), bytes_str("shop"), &realm, &w->mem));
+    }
+    assert_false(ulid_is_zero(&realm.row.handover));
+    assert_false(cluster_time_is_future(peer_state(w->all[A].peer), ulid_ms(&realm.row.handover)));
+    until_runs(w, B, KITH_MIN);
+    clusters_free(w);
 }
 
 /* The active cluster has the highest fencing number, although B's clock is an hour behind. */
@@ -920,6 +944,7 @@ int main(void)
         cmocka_unit_test(takeovers_follow_depends_on_without_delay),
         cmocka_unit_test(only_the_active_cluster_ends_a_removal),
         cmocka_unit_test(a_recreated_service_gets_its_name_in_the_standby),
+        cmocka_unit_test(a_takeover_is_dated_in_the_present_after_a_clock_was_ahead),
         cmocka_unit_test(fencing_numbers_rise),
         cmocka_unit_test(write_load_is_not_reported_as_divergence),
         cmocka_unit_test(lasting_divergence_is_reported),

@@ -257,7 +257,7 @@ static void accept_takeover_request(struct realm_sync *rs, struct turn *t, struc
                                     bool forced)
 {
     if (!is_handover_requested(r) && !r->restricted)
-        r->handover = turn_ulid(t);
+        r->handover = turn_present_ulid(t);
     r->forced = forced;
     rs->takeover_request_us = t->now_us;
 }

@@ -463,6 +463,37 @@ static void a_failover_never_leaves_new_code_on_the_old_schema(void **state)
     }
 }
 
+/* A daemon's ids stay in the future after its clock is corrected. */
+static void a_past_clock_error_neither_hides_nor_invents_a_lost_migration(void **)
+{
+    enum { FUTURE_HOME = 1, FUTURE_OTHERS = 2 };
+
+    for (int ids = FUTURE_HOME; ids <= (FUTURE_HOME | FUTURE_OTHERS); ids++) {
+        struct world *w = cluster_new(3);
+
+        shop_release(w, SHOP(.db = 15, .copies = true, .migration = 1, .web = 1));
+        unsigned home = world_host_of(w, "shop-db");
+
+        for (unsigned k = 0; k < w->nodes_n; k++) {
+            if (ids & (k == home ? FUTURE_HOME : FUTURE_OTHERS))
+                cluster_advance_ids(w, k);
+        }
+        world_pass(w, 3 * CLUSTER_EVERY);
+        shop_deploy(w, SHOP(.db = 15, .copies = true, .migration = 2, .web = 2));
+        world_pass(w, 3 * KITH_SEC);
+        end_processes(w, "shop-migrate", 0);
+        world_pass(w, 10 * LATENCY);
+        cluster_power_off(w, home);
+        world_pass(w, 2 * KITH_MIN);
+        assert_string_equal(history(w), "2 failed, 1 live");
+        world_restart(w, home);
+        world_pass(w, KITH_MIN);
+        shop_release(w, SHOP(.db = 15, .copies = true, .migration = 3, .web = 3));
+        assert_string_equal(history(w), "3 live, 2 failed, 1 replaced");
+        cluster_free(w);
+    }
+}
+
 static struct shop with_snapshots(unsigned db, unsigned code)
 {
     return SHOP(.db = db, .copies = true, .snapshots = 2, .migration = code, .web = code);
@@ -1362,6 +1393,7 @@ int main(void)
         cmocka_unit_test(a_first_volume_does_not_pin_the_previous_version),
         cmocka_unit_test(a_renamed_site_serves_until_its_successor_is_healthy),
         cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
+        cmocka_unit_test(a_past_clock_error_neither_hides_nor_invents_a_lost_migration),
         cmocka_unit_test(a_crash_reverts_every_service_and_alerts),
         cmocka_unit_test(failure_action_pause_reverts_nothing),
         cmocka_unit_test(a_failed_migration_is_visible_to_clients_without_releases),

@@ -191,6 +191,40 @@ static void a_restore_into_a_lost_pool_fails_at_once(void **state)
     cluster_free(w);
 }
 
+/* The restore's date is then higher than the ids of all later snapshots. */
+static void copies_count_again_after_a_restore_with_future_ids(void **)
+{
+    for (int standby_is_away = 0; standby_is_away <= 1; standby_is_away++) {
+        struct world *w = with_backup("a", 1);
+        unsigned home = world_host_of(w, "db");
+        unsigned standby = cluster_index(w, cluster_volume(w, home, "aa")->pool.standbys);
+
+        cluster_advance_ids(w, home);
+        world_pass(w, 3 * CLUSTER_EVERY);
+        if (standby_is_away)
+            pool_disks_settings(w)->failing[standby] = 1u << POOL_TASK_RECEIVE;
+        assert_true(backup_model_request_restore(w, home, "db"));
+        world_until(w, backup_model_count_restores(w), KITH_MIN);
+        world_pass(w, 3 * CLUSTER_EVERY);
+        world_crash(w, home);
+        w->nodes[home].ulids = (struct ulid_source){0};
+        world_restart(w, home);
+        world_pass(w, KITH_MIN);
+        const struct volume *v = cluster_volume(w, home, "aa");
+        const struct state *state = w->nodes[home].state;
+        struct copy_row own = copy_row_of(state, &v->home, &v->pool.set, &w->kept);
+        struct copy_row copy = copy_row_of(state, &w->nodes[standby].id, &v->pool.set, &w->kept);
+
+        assert_int_equal(copy_is_before_restore(&own, &copy.snapshot), standby_is_away);
+        pool_disks_settings(w)->failing[standby] = 0;
+        world_pass(w, 3 * KITH_MIN);
+        assert_string_equal(arena_str(&w->kept, cluster_info(w, home, "aa")->problem), "");
+        cluster_power_off(w, home);
+        world_until(w, world_running(w, "db"), 2 * KITH_MIN);
+        cluster_free(w);
+    }
+}
+
 static void a_restore_ends_the_failure_of_earlier_backups(void **state)
 {
     (void)state;
@@ -341,6 +375,7 @@ int main(void)
         cmocka_unit_test(a_held_slot_without_a_host_is_listed),
         cmocka_unit_test(a_missing_pool_counts_as_lost_before_the_next_inventory),
         cmocka_unit_test(a_restore_into_a_lost_pool_fails_at_once),
+        cmocka_unit_test(copies_count_again_after_a_restore_with_future_ids),
         cmocka_unit_test(a_restore_ends_the_failure_of_earlier_backups),
         cmocka_unit_test(a_hold_neither_saves_nor_replaces_the_data_of_a_running_service),
         cmocka_unit_test(a_stack_remembers_when_it_was_held),

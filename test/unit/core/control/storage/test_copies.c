@@ -728,13 +728,9 @@ static void test_a_reverted_host_corrects_the_rows_of_its_instances(void **state
     cluster_free(s.w);
 }
 
-/* Ids stay in the future after the clock is corrected, until the daemon restarts. */
 static void pass_with_future_ids(const struct story *s)
 {
-    struct node *home = &s->w->nodes[s->home];
-    struct ulid id;
-
-    assert_int_equal(ulid_next(&home->ulids, &id, s->w->now_us + 1000 * KITH_HOUR, &home->rng), 0);
+    cluster_advance_ids(s->w, s->home);
     world_pass(s->w, 3 * CLUSTER_EVERY);
 }
 
