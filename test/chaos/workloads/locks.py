@@ -29,15 +29,18 @@ class Locks(Workload):
     safe_s = 4.0  # after a renewal was sent
     hold_s: tuple[float, ...] = (0.2, 0.5, 1, 3, 8, 15)
     share_at_home = 0.7  # of a holder's requests; the others go to any host
+    lock_count = 1
+    heeds_expiry = True  # a holder gives up once its own host reports that the session has ended
 
-    def hold(self, client: int, session: str) -> None:
+    def hold(self, client: int, key: str, session: str) -> None:
         end = now() + random.choice(self.hold_s)
         while now() < end and not self.stop.wait(0.25):
             host = client if random.random() < self.share_at_home else random.choice(HOSTS)
-            if self.http("renew", host, "PUT", f"/v1/session/renew/{session}", session=session).status == 404 and host == client:
+            renewal = self.http("renew", host, "PUT", f"/v1/session/renew/{session}", session=session)
+            if self.heeds_expiry and renewal.status == 404 and host == client:
                 return
             if random.random() < 0.4:
-                guard = {"KV": {"Verb": "check-session", "Key": self.name, "Session": session}}
+                guard = {"KV": {"Verb": "check-session", "Key": key, "Session": session}}
                 self.http("guard", host, "PUT", "/v1/txn", [guard], session=session)
 
     def step(self, client: int) -> None:
@@ -47,9 +50,10 @@ class Locks(Workload):
             return
         session = created.notes["session"] = json.loads(created.text)["ID"]
         for _ in range(6):
-            if self.http("acquire", client, "PUT", f"/v1/kv/{self.name}?acquire={session}", session=session).text == "true":
-                self.hold(client, session)
-                self.http("release", client, "PUT", f"/v1/kv/{self.name}?release={session}", session=session)
+            key = f"{self.name}-{random.randrange(self.lock_count)}"
+            if self.http("acquire", client, "PUT", f"/v1/kv/{key}?acquire={session}", session=session, key=key).text == "true":
+                self.hold(client, key, session)
+                self.http("release", client, "PUT", f"/v1/kv/{key}?release={session}", session=session)
                 break
             if self.stop.wait(random.uniform(0.2, 0.6)):
                 break
@@ -71,7 +75,8 @@ class Locks(Workload):
     def check(self) -> Iterator[str]:
         for first, second in itertools.permutations(self.tenures(), 2):
             at = second.acquired.answer
-            if first.acquired.answer < second.acquired.call and at < first.given_up:
+            is_same_lock = first.acquired.notes["key"] == second.acquired.notes["key"]
+            if is_same_lock and first.acquired.answer < second.acquired.call and at < first.given_up:
                 who = f"h{second.acquired.host} got the lock at {at:.2f}, and the holder at h{first.acquired.host}"
                 if first.guarded > at:
                     yield f"{who} still held it {first.guarded - at:.2f} s later"
@@ -88,5 +93,6 @@ class HealthLocks(Locks):
 class OverconfidentLocks(Locks):
     """Control: a holder relies on its lock for much longer than the TTL."""
     name, is_control, safe_s = "overconfident-locks", True, 60.0
-    # Its session has to expire, which needs a holder that stays through a partition and reaches no other host.
-    hold_s, share_at_home = (20,), 1.0
+    # A session expires only if a partition cuts off its holder for long enough. So most hosts hold a lock at any time.
+    hold_s, share_at_home, heeds_expiry = (20,), 1.0, False
+    clients, lock_count = [*HOSTS] * 3, 8
