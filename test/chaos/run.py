@@ -33,6 +33,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 SOAK = [["register", "bank", "locks", "health-locks"], ["quorum", "jobs", "plain"], ["busy-quorum", "features"], ["data"], ["copies"]]
 RUN_S = 300  # the longest run of a soak: health is judged once in each
 HEALTHY_WITHIN_S = 15
+POLL_ALLOWANCE_S = 1  # for the poll that finds the cluster healthy; a slower one could hide a late recovery
 CONTROL_S, CONTROL_FAULTS, CONTROL_TRIES = 45, ("halves", "isolate"), 4
 
 
@@ -67,7 +68,7 @@ def await_health(lab: Lab, since: float) -> None:
     healthy = wait(poll, 90)
     took = now() - since
     print(f"  {'healthy' if healthy else 'not healthy'} {took:.1f} s after the last fault")
-    if not healthy or at_least > HEALTHY_WITHIN_S:
+    if not healthy or at_least > HEALTHY_WITHIN_S or took > HEALTHY_WITHIN_S + POLL_ALLOWANCE_S:
         lab.problems.append(f"not healthy within {HEALTHY_WITHIN_S} s: {'; '.join(unhealthy(lab)) or f'it took {took:.1f} s'}")
         with open(f"{lab.directory}/state.txt", "w", encoding="utf-8") as file:
             for words in ("members -o wide", "instances -o wide", "data", "events -n 200"):

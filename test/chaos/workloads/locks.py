@@ -27,13 +27,13 @@ class Locks(Workload):
     name = "locks"
     session: ClassVar[dict[str, Any]] = {"TTL": "4s", "LockDelay": "0s", "Checks": []}
     safe_s = 4.0  # after a renewal was sent
-    hold_s: tuple[float, ...] = (0.2, 0.5, 1, 3, 8, 15)
+    tenures_s: tuple[float, ...] = (0.2, 0.5, 1, 3, 8, 15)
     share_at_home = 0.7  # of a holder's requests; the others go to any host
     lock_count = 1
     heeds_expiry = True  # a holder gives up once its own host reports that the session has ended
 
     def hold(self, client: int, key: str, session: str) -> None:
-        end = now() + random.choice(self.hold_s)
+        end = now() + random.choice(self.tenures_s)
         while now() < end and not self.stop.wait(0.25):
             host = client if random.random() < self.share_at_home else random.choice(HOSTS)
             renewal = self.http("renew", host, "PUT", f"/v1/session/renew/{session}", session=session)
@@ -94,5 +94,5 @@ class OverconfidentLocks(Locks):
     """Control: a holder relies on its lock for much longer than the TTL."""
     name, is_control, safe_s = "overconfident-locks", True, 60.0
     # A session expires only if a partition cuts off its holder for long enough. So most hosts hold a lock at any time.
-    hold_s, share_at_home, heeds_expiry = (20,), 1.0, False
+    tenures_s, share_at_home, heeds_expiry = (20,), 1.0, False
     clients, lock_count = [*HOSTS] * 3, 8
