@@ -202,7 +202,7 @@ static void copies_count_again_after_a_restore_with_future_ids(void **)
         cluster_advance_ids(w, home);
         world_pass(w, 3 * CLUSTER_EVERY);
         if (standby_is_away)
-            pool_disks_settings(w)->failing[standby] = 1u << POOL_TASK_RECEIVE;
+            cluster_power_off(w, standby);
         assert_true(backup_model_request_restore(w, home, "db"));
         world_until(w, backup_model_count_restores(w), KITH_MIN);
         world_pass(w, 3 * CLUSTER_EVERY);
@@ -215,8 +215,10 @@ static void copies_count_again_after_a_restore_with_future_ids(void **)
         struct copy_row own = copy_row_of(state, &v->home, &v->pool.set, &w->kept);
         struct copy_row copy = copy_row_of(state, &w->nodes[standby].id, &v->pool.set, &w->kept);
 
+        assert_false(ulid_is_zero(&copy.snapshot.id));
         assert_int_equal(copy_is_before_restore(&own, &copy.snapshot), standby_is_away);
-        pool_disks_settings(w)->failing[standby] = 0;
+        if (standby_is_away)
+            world_restart(w, standby);
         world_pass(w, 3 * KITH_MIN);
         assert_string_equal(arena_str(&w->kept, cluster_info(w, home, "aa")->problem), "");
         cluster_power_off(w, home);
