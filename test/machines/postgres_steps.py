@@ -26,13 +26,15 @@ def await_protection(lab):
 
 
 def copy_newest_snapshot(machine, seen, directory):
-    """Returns False if there is no new one, or if it has been deleted meanwhile."""
+    """Returns False if there is no new one, or if it was deleted before the copy began."""
     path = machine.do(f"ls -d {POOL}/*/snap/*/d/*/data 2>/dev/null | tail -n 1")
     if not path or path in seen:
         return False
     seen.add(path)
     sh("find", directory, "-mindepth", "1", "-delete")
-    with subprocess.Popen([*machine.ssh, f"tar -C {path} -c . && test -d {path}"], stdout=subprocess.PIPE) as archive:
+    # The shared lock is that of pool_subvolume_pin(). On an emulated CPU, a copy can take longer than a snapshot is kept.
+    script = f"exec 9<{pathlib.PurePath(path).parents[1]} && flock -s 9 && tar -C {path} -c . && test -d {path}"
+    with subprocess.Popen([*machine.ssh, script], stdout=subprocess.PIPE) as archive:
         unpacked = subprocess.run(["tar", "-C", directory, "-x"], stdin=archive.stdout, check=False)
     return archive.returncode == unpacked.returncode == 0
 
