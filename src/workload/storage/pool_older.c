@@ -33,6 +33,14 @@ struct older_list { /* oldest first */
     size_t count;
 };
 
+/* A daemon's ids stay in the future after its clock is corrected. */
+static int64_t taken_ms(const struct copy_snapshot *snapshot)
+{
+    int64_t id_ms = ulid_ms(&snapshot->id);
+
+    return snapshot->time_ms > 0 && snapshot->time_ms < id_ms ? snapshot->time_ms : id_ms;
+}
+
 static int compare_times(const void *a, const void *b)
 {
     const struct older *x = a, *y = b;
@@ -114,7 +122,7 @@ static bool delete_before(struct pool_set *s, int64_t time_ms)
 
 void pool_older_expire(struct pool_set *s)
 {
-    (void)delete_before(s, ulid_ms(&s->order->snapshot.id) - PERIODS_KEPT * DAY_MS);
+    (void)delete_before(s, taken_ms(&s->order->snapshot) - PERIODS_KEPT * DAY_MS);
 }
 
 bool pool_older_drop(struct pool_set *s)
@@ -219,12 +227,14 @@ static struct ulid with_time(struct ulid id, int64_t time_ms)
 void pool_older_rotate(struct pool_set *s)
 {
     const struct copy_snapshot *snapshot = &s->order->snapshot, *previous = &s->order->previous;
-    struct ulid last_seen = with_time(previous->id, previous->time_ms);
+    struct ulid last_seen = with_time(previous->id, previous->time_ms),
+                taken = with_time(snapshot->id, taken_ms(snapshot));
 
     /* Unchanged data get no passes, so the previous copy stands in for those that would have begun a period. */
-    if (previous->time_ms / periods_ms[0] > ulid_ms(&previous->id) / periods_ms[0] &&
+    if (previous->time_ms > 0 &&
+        previous->time_ms / periods_ms[0] != ulid_ms(&previous->id) / periods_ms[0] &&
         ulid_is_zero(&s->order->repair))
         rotate_at(s, &previous->id, &last_seen);
     if (!snapshot->final && ulid_is_zero(&snapshot->move)) /* or else the services are waiting */
-        rotate_at(s, &snapshot->id, &snapshot->id);
+        rotate_at(s, &snapshot->id, &taken);
 }

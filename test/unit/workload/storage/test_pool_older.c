@@ -26,6 +26,7 @@ static void receive(struct standby *s, int64_t minute, const char *contents)
     s->order.previous.id = *id;
     s->order.previous.time_ms = ulid_is_zero(id) ? 0 : minute * MINUTE_MS - 1000;
     assert_int_equal(ulid_next(&s->ulids, id, minute * KITH_MIN, &s->rng), 0);
+    s->order.snapshot.time_ms = minute * MINUTE_MS;
     assert_true(backup_job_mkdir(&s->job, pool_set_path(&s->set, "snap/%s", ulid_text(id).s)));
     assert_true(backup_job_mkdir(&s->job, pool_set_snapshot_path(&s->set, id)));
     assert_true(backup_job_mkdir(
@@ -68,20 +69,49 @@ static void tear_down(struct standby *s)
     temp_dir_remove(&s->dir);
 }
 
+/* A daemon's ids stay in the future after its clock is corrected. */
+static void advance_ids(struct standby *s)
+{
+    struct ulid id;
+
+    assert_int_equal(ulid_next(&s->ulids, &id, 1000 * KITH_HOUR, &s->rng), 0);
+}
+
 static void test_the_data_from_before_a_quiet_time_outlast_a_mistake(void **state)
 {
     (void)state;
     struct standby s;
 
-    set_up(&s);
-    receive(&s, 31, "draft");
-    receive(&s, 33, "final");
-    assert_true(keeps(&s, "draft"));
-    assert_false(keeps(&s, "final"));
-    for (int64_t minute = 72; minute < 130; minute += 10) {
-        receive(&s, minute, "mistake");
-        assert_true(keeps(&s, "final"));
+    for (int has_future_ids = 0; has_future_ids < 2; has_future_ids++) {
+        set_up(&s);
+        if (has_future_ids)
+            advance_ids(&s);
+        receive(&s, 31, "draft");
+        receive(&s, 33, "final");
+        assert_true(keeps(&s, "draft"));
+        assert_false(keeps(&s, "final"));
+        for (int64_t minute = 72; minute < 130; minute += 10) {
+            receive(&s, minute, "mistake");
+            assert_true(keeps(&s, "final"));
+        }
+        tear_down(&s);
     }
+}
+
+static void test_a_past_clock_error_does_not_change_the_expiry_on_a_new_home(void **)
+{
+    struct standby s;
+
+    set_up(&s);
+    receive(&s, 31, "files");
+    advance_ids(&s);
+    assert_int_equal(ulid_next(&s.ulids, &s.order.snapshot.id, 0, &s.rng), 0);
+    s.order.snapshot.time_ms = 47 * 60 * MINUTE_MS;
+    pool_older_expire(&s.set);
+    assert_int_equal(backup_job_list(&s.job, s.set.directory).count, 2); /* and `snap` */
+    s.order.snapshot.time_ms = 49 * 60 * MINUTE_MS;
+    pool_older_expire(&s.set);
+    assert_int_equal(backup_job_list(&s.job, s.set.directory).count, 1);
     tear_down(&s);
 }
 
@@ -107,6 +137,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_data_from_before_a_quiet_time_outlast_a_mistake),
+        cmocka_unit_test(test_a_past_clock_error_does_not_change_the_expiry_on_a_new_home),
         cmocka_unit_test(test_snapshots_that_are_read_are_a_problem_only_after_a_while),
     };
 
