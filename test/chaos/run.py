@@ -112,6 +112,8 @@ def run(build: str, names: Sequence[str], faults: Sequence[str], seed: int, seco
     faults = [fault for fault in faults if not any(fault in kind.excluded_faults for kind in kinds)]
     directory = tempfile.mkdtemp(prefix="kith-chaos-")
     print(f"{' '.join(names)}: seed {seed}, {seconds:.0f} s")
+    for kind in kinds:
+        kind.prepare(directory)
     with Lab(build, directory, founders=seed % 2 == 0, disks=any(fault in nemesis.POWER for fault in faults),
              containers=any(kind.has_containers for kind in kinds)) as lab:
         violations = play(lab, kinds, faults, seed, seconds)

@@ -59,6 +59,10 @@ class Workload:
         self.history: list[Request] = []
         self.numbers = itertools.count(1)
 
+    @staticmethod
+    def prepare(directory: str) -> None:
+        """Before the daemons start."""
+
     def set_up(self) -> None:
         """Before the first fault."""
 

@@ -1,20 +1,29 @@
 """Optional features, to find daemons that abort or hang with them."""
 from __future__ import annotations
 
+import os
 import random
-import shutil
+import sys
 from collections.abc import Iterator
 
 from lab import HOSTS
 from workload import Workload
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
+from proxied import provide_haproxy  # noqa: E402
 
 COMMANDS = ["why api", "health", "alerts", "heal", "graph", "conflicts", "commands", "exposure",
             "restart api/0", "registry stale", "audit", "sessions"]
 
 
 class Features(Workload):
-    """The audit log, healing and autoscaling are on, and the mesh if HAProxy is installed. The audit log verifies afterwards."""
+    """The audit log, healing, autoscaling and the mesh are on. The audit log verifies afterwards."""
     name, clients = "features", (1,)
+
+    @staticmethod
+    def prepare(directory: str) -> None:
+        provide_haproxy(directory)
 
     def set_up(self) -> None:
         for feature in ("audit", "heal"):
@@ -25,10 +34,7 @@ class Features(Workload):
         call = "curl -s -m 2 -o /dev/null -w '%{http_code}\\n' http://${mesh.api}/"
         calls = f"for n in $(seq 7200); do {call} >>{self.log()}; sleep 1; done"
         caller = {"service": "caller", "count": "every", "wants": ["api"], "run": {"exec": ["/bin/sh", "-c", calls]}}
-        if shutil.which("haproxy"):
-            self.apply({**api, "mesh": "http"}, caller)
-        else:
-            self.apply(api)
+        self.apply({**api, "mesh": "http"}, caller)
 
     def step(self, client: int) -> None:
         self.stop.wait(2)
@@ -38,6 +44,8 @@ class Features(Workload):
         return {"commands": sum(request.ok for request in self.history), "mesh calls": self.log_lines().count(["200"])}
 
     def check(self) -> Iterator[str]:
+        if not self.summary()["mesh calls"]:
+            yield "no call through the mesh has succeeded"
         done = self.lab.run(HOSTS[0], "audit", "verify", timeout=60)
         if done.returncode:
             yield f"kith audit verify: {(done.stdout + done.stderr)[-600:]}"
