@@ -91,6 +91,7 @@ def play(lab: Lab, kinds: Sequence[type[Workload]], faults: Sequence[str], seed:
     stop.set()
     for thread in threads:
         thread.join()
+    wait(lambda: all(lab.info(host) for host in HOSTS), HEALTHY_WITHIN_S)  # the last fault may just have started the daemons
     for load in loads:
         load.restore()
     await_health(lab, max(fault.end for fault in enemy.log))
