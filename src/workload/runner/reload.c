@@ -103,8 +103,9 @@ bool reload_handle_exit(struct reload *r, pid_t pid, int status, char error[RELO
     if (r->pid == 0 || pid != r->pid)
         return false;
     r->pid = 0;
-    if (WIFSIGNALED(status))
-        snprintf(error, RELOAD_ERROR_MAX, "%s was killed by signal %d", r->name, WTERMSIG(status));
+    if (WIFSIGNALED(status)) /* SIGRTMIN is a timeout from before the command has started */
+        snprintf(error, RELOAD_ERROR_MAX, "%s was killed by signal %d", r->name,
+                 WTERMSIG(status) == SIGRTMIN ? SIGKILL : WTERMSIG(status));
     else if (WEXITSTATUS(status) != 0)
         snprintf(error, RELOAD_ERROR_MAX, "%s exited with status %d", r->name, WEXITSTATUS(status));
     return true;

@@ -78,13 +78,12 @@ static void file_change_triggers_its_signal_or_command(void **state)
     host_deinit(&h);
 }
 
-static void reload_command_has_a_timeout(void **state)
+static void expect_reload_timeout(uint32_t timeout_ms)
 {
-    (void)state;
     struct bytes command[] = {bytes_str("/bin/sleep"), bytes_str("1000")};
     struct file_spec one = file("a", "1");
     struct host h;
-    one.command = (struct hook_spec){command, 2, 100};
+    one.command = (struct hook_spec){command, 2, timeout_ms};
     host_init(&h);
     h.files = &one;
     h.files_n = 1;
@@ -95,6 +94,13 @@ static void reload_command_has_a_timeout(void **state)
     send_signal(&h, 1, 15);
     assert_int_equal(await_exit(&h, 1), -15);
     host_deinit(&h);
+}
+
+static void reload_command_has_a_timeout(void **)
+{
+    expect_reload_timeout(100);
+    for (int round = 0; round < 5; round++)
+        expect_reload_timeout(1); /* usually before the command has started */
 }
 
 /* A symlink planted by the program must not cause a write outside its directory. */
