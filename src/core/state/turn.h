@@ -76,7 +76,8 @@ struct turn {
 /* Returns a new ULID. It cannot fail: if a millisecond's ids are exhausted, it uses the next millisecond. */
 struct ulid turn_ulid(struct turn *t);
 /* Those ids only increase, so they stay in the future after the clock was ahead, until the daemon restarts. This one
- * has the cluster's time instead, for a moment that other hosts compare their ids with. */
+ * has the cluster's time instead: for a moment that other hosts compare their ids with, and for a command, whose id
+ * dates the versions that it creates. */
 struct ulid turn_present_ulid(struct turn *t);
 
 /* Sends an error response. */

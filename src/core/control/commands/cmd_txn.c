@@ -41,7 +41,7 @@ void cmd_txn_begin(struct cmd_txn *cmd, struct control *c, struct turn *t,
     *cmd =
         (struct cmd_txn){.control = c, .turn = t, .in = in, .id = *id, .kind = kind, .ack = *ack};
     if (ulid_is_zero(id))
-        cmd->id = turn_ulid(t);
+        cmd->id = turn_present_ulid(t);
     if (in->envelope) /* Internal commands have no envelope. */
         cmd->trace = in->envelope->trace;
     cmd->services = arena_array(&cmd->mem, max, sizeof(*cmd->services));

@@ -7,7 +7,7 @@
 static bool apply_for_caller(struct control *c, struct turn *t, struct incoming in,
                              const struct service_spec *spec, struct arena *mem)
 {
-    struct apply request = {.id = turn_ulid(t), .specs = spec, .specs_n = 1};
+    struct apply request = {.id = turn_present_ulid(t), .specs = spec, .specs_n = 1};
     struct envelope envelope = *in.envelope;
     struct command_event_row verdict;
     struct buf payload = {0};

@@ -149,7 +149,7 @@ const char *image_update_release(struct image_update *u, const struct image_meta
     }
     deployment.bundles = bundles;
     deployment.bundles_n = u->specs_n;
-    *ret = turn_ulid(u->turn);
+    *ret = turn_present_ulid(u->turn);
     if (!why)
         why = submit_release(
             u, &(struct apply){

@@ -28,7 +28,7 @@ static void submit_command(const struct healing_deps *deps, struct turn *t, stru
     struct command_event_row verdict;
     struct buf payload = {0};
 
-    request->id = turn_ulid(t);
+    request->id = turn_present_ulid(t);
     change_encode(&payload, request);
     in.payload = buf_bytes(&payload);
     command_change(deps->control, t, &in);

@@ -335,6 +335,24 @@ static void test_job_runs_once_per_version(void **state)
     world_free(w);
 }
 
+static void test_each_version_runs_after_the_clock_was_ahead(void **)
+{
+    struct world *w = world_new(3);
+    struct node *n = &w->nodes[0];
+    struct service_spec spec = job((struct job_spec){.kind = JOB_KIND_ONCE});
+    struct ulid id;
+
+    assert_int_equal(ulid_next(&n->ulids, &id, w->now_us + 1000 * KITH_HOUR, &n->rng), 0);
+    world_trait(w, "redis", TRAIT_FINISHES);
+    for (unsigned version = 1; version <= 3; version++) {
+        spec.min_up_ms = version;
+        world_apply(w, 0, &spec, 1); /* without an id, like the daemon's own commands */
+        world_pass(w, KITH_MIN);
+        assert_int_equal(starts(w), version);
+    }
+    world_free(w);
+}
+
 static void test_invalid_job_settings_are_rejected(void **state)
 {
     (void)state;
@@ -660,6 +678,7 @@ int main(void)
         cmocka_unit_test(test_missed_runs_are_caught_up_once_or_skipped),
         cmocka_unit_test(test_schedule_follows_its_time_zone),
         cmocka_unit_test(test_job_runs_once_per_version),
+        cmocka_unit_test(test_each_version_runs_after_the_clock_was_ahead),
         cmocka_unit_test(test_invalid_job_settings_are_rejected),
         cmocka_unit_test(test_with_quorum_runs_never_overlap),
         cmocka_unit_test(test_a_run_is_started_when_claim_and_placement_cross),
