@@ -122,7 +122,7 @@ static bool delete_before(struct pool_set *s, int64_t time_ms)
 
 void pool_older_expire(struct pool_set *s)
 {
-    (void)delete_before(s, taken_ms(&s->order->snapshot) - PERIODS_KEPT * DAY_MS);
+    (void)delete_before(s, s->order->now_ms - PERIODS_KEPT * DAY_MS);
 }
 
 bool pool_older_drop(struct pool_set *s)

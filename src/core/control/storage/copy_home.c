@@ -16,6 +16,7 @@
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/sync_home.h"
 #include "core/control/storage/write_lease.h"
+#include "core/state/cluster_time.h"
 
 /* Time for a lease renewal to reach the files that kith-run reads. */
 #define LEASE_PROPAGATION (1 * KITH_SEC)
@@ -172,6 +173,7 @@ static void take_snapshot(const struct set_ctx *ctx, struct task *task)
                                             .volumes_n = ctx->volumes_n,
                                             .final = task->kind == TASK_SNAPSHOT_FINAL},
                                .since_ms = pool_ops_task_result(ctx->w, task).since_ms,
+                               .now_ms = cluster_time_now(ctx->w->turn->state) / KITH_MS,
                                .keep = keep,
                                .for_realm = v->pool.realm.len > 0};
 

@@ -98,7 +98,7 @@ static void test_the_data_from_before_a_quiet_time_outlast_a_mistake(void **stat
     }
 }
 
-static void test_a_past_clock_error_does_not_change_the_expiry_on_a_new_home(void **)
+static void test_a_wrong_clock_does_not_change_the_expiry_on_a_new_home(void **)
 {
     struct standby s;
 
@@ -106,10 +106,11 @@ static void test_a_past_clock_error_does_not_change_the_expiry_on_a_new_home(voi
     receive(&s, 31, "files");
     advance_ids(&s);
     assert_int_equal(ulid_next(&s.ulids, &s.order.snapshot.id, 0, &s.rng), 0);
-    s.order.snapshot.time_ms = 47 * 60 * MINUTE_MS;
+    s.order.snapshot.time_ms = ulid_ms(&s.order.snapshot.id);
+    s.order.now_ms = 47 * 60 * MINUTE_MS;
     pool_older_expire(&s.set);
     assert_int_equal(backup_job_list(&s.job, s.set.directory).count, 2); /* and `snap` */
-    s.order.snapshot.time_ms = 49 * 60 * MINUTE_MS;
+    s.order.now_ms = 49 * 60 * MINUTE_MS;
     pool_older_expire(&s.set);
     assert_int_equal(backup_job_list(&s.job, s.set.directory).count, 1);
     tear_down(&s);
@@ -137,7 +138,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_data_from_before_a_quiet_time_outlast_a_mistake),
-        cmocka_unit_test(test_a_past_clock_error_does_not_change_the_expiry_on_a_new_home),
+        cmocka_unit_test(test_a_wrong_clock_does_not_change_the_expiry_on_a_new_home),
         cmocka_unit_test(test_snapshots_that_are_read_are_a_problem_only_after_a_while),
     };
 

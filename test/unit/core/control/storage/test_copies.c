@@ -1,6 +1,7 @@
 #include "copy_cluster.h"
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/placement/data_risks.h"
+#include "core/wire/gen/backup.h"
 
 #include "test.h"
 
@@ -936,6 +937,35 @@ static void test_the_services_wait_for_a_home_whose_final_pass_has_failed(void *
     }
 }
 
+static struct pool_order snapshot_order;
+
+static bool note_snapshot_order(struct node *n, const struct effect *e)
+{
+    struct backup_order order;
+    struct wire_error err;
+
+    if (e->kind != EFFECT_DATA_BACKUP)
+        return false;
+    assert_int_equal(backup_order_decode(&order, e->data_backup.order, &n->world->kept, &err), 0);
+    if (order.pool.task == POOL_TASK_SNAPSHOT)
+        snapshot_order = order.pool;
+    return false;
+}
+
+static void test_older_snapshots_expire_by_the_time_of_the_cluster(void **)
+{
+    struct story s = begin();
+
+    s.w->on_effect = note_snapshot_order;
+    s.w->nodes[s.home].ahead_us = 100 * KITH_HOUR;
+    world_pass(s.w, 2 * KITH_MIN);
+    int64_t now_ms = s.w->now_us / KITH_MS;
+
+    assert_true(snapshot_order.snapshot.time_ms > now_ms);
+    assert_in_range(snapshot_order.now_ms, now_ms - KITH_MIN / KITH_MS, now_ms + 1000);
+    cluster_free(s.w);
+}
+
 static void move_to(struct story *s, unsigned host)
 {
     assert_true(change(s, s->third, VOLUME_ACTION_MOVE, s->w->nodes[host].name));
@@ -1535,6 +1565,7 @@ int main(void)
         cmocka_unit_test(test_long_pauses_become_rare_also_if_they_fail),
         cmocka_unit_test(test_nothing_starts_during_a_pause),
         cmocka_unit_test(test_a_host_with_btrfs_is_preferred_as_a_standby),
+        cmocka_unit_test(test_older_snapshots_expire_by_the_time_of_the_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
