@@ -84,6 +84,7 @@ static void start_command(struct reload *r, const struct files *f, const struct 
     if (error)
         return;
     r->pid = pid;
+    r->timed_out = false;
     r->deadline_us = clock_now_us() + command->timeout_ms * KITH_MS;
     snprintf(r->name, sizeof r->name, BYTES_FMT, BYTES_ARG(command->argv[0]));
 }
@@ -103,9 +104,10 @@ bool reload_handle_exit(struct reload *r, pid_t pid, int status, char error[RELO
     if (r->pid == 0 || pid != r->pid)
         return false;
     r->pid = 0;
-    if (WIFSIGNALED(status)) /* SIGRTMIN is a timeout from before the command has started */
+    if (WIFSIGNALED(
+            status)) /* a timeout before the command has started ends kith-run by SIGRTMIN */
         snprintf(error, RELOAD_ERROR_MAX, "%s was killed by signal %d", r->name,
-                 WTERMSIG(status) == SIGRTMIN ? SIGKILL : WTERMSIG(status));
+                 r->timed_out ? SIGKILL : WTERMSIG(status));
     else if (WEXITSTATUS(status) != 0)
         snprintf(error, RELOAD_ERROR_MAX, "%s exited with status %d", r->name, WEXITSTATUS(status));
     return true;
@@ -118,6 +120,7 @@ kith_time reload_tick(struct reload *r)
     kith_time now_us = clock_now_us();
     if (now_us >= r->deadline_us) {
         kill(r->pid, SIGRTMIN); /* also kills the command's descendants */
+        r->timed_out = true;
         r->deadline_us = now_us + KILL_RETRY_US;
     }
     return r->deadline_us;

@@ -15,6 +15,7 @@ struct reload {                /* zero-initialize, with `pipes` set to -1 */
     pid_t pid;                 /* 0: no command is running */
     struct output_pipes pipes; /* the caller takes these over after reload_start_next() */
     kith_time deadline_us;
+    bool timed_out;
     char name[64]; /* the running command's argv[0] */
 };
 

@@ -78,19 +78,19 @@ static void file_change_triggers_its_signal_or_command(void **state)
     host_deinit(&h);
 }
 
-static void expect_reload_timeout(uint32_t timeout_ms)
+static void expect_reload_error(const char *script, uint32_t timeout_ms, const char *error)
 {
-    struct bytes command[] = {bytes_str("/bin/sleep"), bytes_str("1000")};
+    struct bytes command[] = {bytes_str("/bin/sh"), bytes_str("-c"), bytes_str(script)};
     struct file_spec one = file("a", "1");
     struct host h;
-    one.command = (struct hook_spec){command, 2, timeout_ms};
+    one.command = (struct hook_spec){command, 3, timeout_ms};
     host_init(&h);
     h.files = &one;
     h.files_n = 1;
     start_script(&h, 1, "exec sleep 1000");
     one.text = bytes_str("2");
     renew(&h, 1, &one, 1);
-    await_output(&h, 1, "reload: /bin/sleep was killed by signal 9");
+    await_output(&h, 1, error);
     send_signal(&h, 1, 15);
     assert_int_equal(await_exit(&h, 1), -15);
     host_deinit(&h);
@@ -98,9 +98,16 @@ static void expect_reload_timeout(uint32_t timeout_ms)
 
 static void reload_command_has_a_timeout(void **)
 {
-    expect_reload_timeout(100);
-    for (int round = 0; round < 5; round++)
-        expect_reload_timeout(1); /* usually before the command has started */
+    const char *error = "reload: /bin/sh was killed by signal 9";
+
+    expect_reload_error("exec sleep 1000", 100, error);
+    for (int round = 0; round < 5; round++) /* usually before the command has started */
+        expect_reload_error("exec sleep 1000", 1, error);
+}
+
+static void reload_command_is_reported_with_its_own_signal(void **)
+{
+    expect_reload_error("kill -34 $$", 60000, "reload: /bin/sh was killed by signal 34");
 }
 
 /* A symlink planted by the program must not cause a write outside its directory. */
@@ -224,6 +231,7 @@ int main(void)
         cmocka_unit_test(files_exist_before_anything_runs),
         cmocka_unit_test(file_change_triggers_its_signal_or_command),
         cmocka_unit_test(reload_command_has_a_timeout),
+        cmocka_unit_test(reload_command_is_reported_with_its_own_signal),
         cmocka_unit_test(symlinks_cannot_escape_the_directory),
         cmocka_unit_test(killed_exec_session_has_no_deadline_in_the_past),
         cmocka_unit_test(failed_write_is_retried_at_the_next_update),
