@@ -104,8 +104,8 @@ bool reload_handle_exit(struct reload *r, pid_t pid, int status, char error[RELO
     if (r->pid == 0 || pid != r->pid)
         return false;
     r->pid = 0;
-    if (WIFSIGNALED(
-            status)) /* a timeout before the command has started ends kith-run by SIGRTMIN */
+    /* A timeout before the command has started ends kith-run by SIGRTMIN. */
+    if (WIFSIGNALED(status))
         snprintf(error, RELOAD_ERROR_MAX, "%s was killed by signal %d", r->name,
                  r->timed_out ? SIGKILL : WTERMSIG(status));
     else if (WEXITSTATUS(status) != 0)
